@@ -2,7 +2,7 @@ import { AlertClient } from "./alerts.js";
 import type { AuditEntry, AuditQuery } from "./api/audit.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 import type { Acceptance } from "./api/consequences.js";
-import type { Diagnosis } from "./api/doctor.js";
+import type { AcceptedFinding, Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./api/exec.js";
 import { SILENCE_MS } from "./api/heartbeat.js";
@@ -452,6 +452,17 @@ export class Client {
   /** Checks every machine and the cluster as a whole, and returns the problems found. */
   doctor(options?: CallOptions): Promise<Diagnosis> {
     return this.#call("GET /flotilla/v1/doctor", { timeoutMs: DOCTOR_MS, ...options });
+  }
+
+  /** Accepts a warning until it changes, or acknowledges lost writes. `id` is the finding's. */
+  acceptFinding(id: string, options?: CallOptions): Promise<AcceptedFinding> {
+    const input = { timeoutMs: DOCTOR_MS, ...options, body: { finding: id } };
+    return this.#call("POST /flotilla/v1/doctor/accept", input);
+  }
+
+  /** Makes an accepted finding count again. */
+  async reopenFinding(id: string, options?: CallOptions): Promise<void> {
+    await this.#call("POST /flotilla/v1/doctor/reopen", { ...options, body: { finding: id } });
   }
 
   /** Returns the tunnel, subnets, container addresses and service addresses. */

@@ -23,7 +23,15 @@ export type * from "./api/deployments/progress.js";
 export type * from "./api/deployments/requests.js";
 export type * from "./api/deployments/routes.js";
 export type * from "./api/docker-socket.js";
-export type { Diagnosis, Finding, FindingMatch, KnownFinding, KnownMatch } from "./api/doctor.js";
+export type {
+  AcceptedFinding,
+  Diagnosis,
+  Finding,
+  FindingMatch,
+  KnownFinding,
+  KnownMatch,
+  PostFinding,
+} from "./api/doctor.js";
 export type { ErrorBody, ErrorReason } from "./api/errors.js";
 export type * from "./api/events.js";
 export type { ExecInput, ExecOutput, PostExec, TerminalSize } from "./api/exec.js";

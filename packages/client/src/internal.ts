@@ -21,6 +21,7 @@ export {
 } from "./consequences.js";
 export { watchPeer } from "./containers.js";
 export { isActiveDeployment } from "./deployments.js";
+export { isAcceptable, isPast } from "./doctor/acceptance.js";
 export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";
 export { FINDING_CODES } from "./doctor/codes.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";

@@ -3,19 +3,20 @@ import type { Command } from "commander";
 import type { Context } from "../command-context.js";
 import { Exit } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
+import { addAccept } from "./doctor-accept.js";
 
 /** The text lists this many findings of each kind. */
 const LISTED_MAX = 10;
 
 /** `flotilla doctor`: prints the cluster's problems, each with a hint. */
 export function addDoctor(program: Command, context: (command: Command) => Context): void {
-  program
+  const doctor = program
     .command("doctor")
     .description("check machines, the store, units, clocks, disks and certificates for problems")
     .addOption(formatOption())
     .action(async (_: unknown, command: Command) => {
       const { api, output, paint } = context(command);
-      const { findings, machinesChecked } = await api.doctor();
+      const { findings, accepted = [], machinesChecked } = await api.doctor();
       await output.show(findings, () => {
         const lines = shortened(findings).map(
           ({ severity, where, subject = where, what, hint, cause }) => {
@@ -28,11 +29,13 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
         const rest = findings.length - roots;
         const problems =
           (roots === 0 ? "no problems" : counted(roots, "problem")) +
-          (rest === 0 ? "" : ` with ${counted(rest, "consequence")}`);
+          (rest === 0 ? "" : ` with ${counted(rest, "consequence")}`) +
+          (accepted.length === 0 ? "" : `, apart from ${accepted.length} accepted`);
         return `${lines.join("")}Checked ${counted(machinesChecked, "machine")} and found ${problems}.\n`;
       });
       if (findings.some(({ severity }) => severity === "error")) throw new Exit(1);
     });
+  addAccept(doctor, context);
 }
 
 /** Replaces the later findings of each kind, and their consequences, with their number. */

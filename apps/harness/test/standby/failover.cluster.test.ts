@@ -32,5 +32,9 @@ it.runIf(canRunStandby)(
     await waitFor("the failover", isPromoted, SLOWLY);
     expect(await inUnit("sha256sum /data/* || true")).toBe(written);
     expect(await inUnit("echo 3 >/data/more; cat /data/rows /data/more")).toBe("1\n2\n3\n");
+    const { findings } = await manager.api.doctor();
+    expect(findings.filter(({ code }) => code === "volume-writes-lost")).toMatchObject([
+      { severity: "error", where: "data" },
+    ]);
   },
 );

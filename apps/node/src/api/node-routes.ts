@@ -17,8 +17,10 @@ import type { Registry } from "../state/writes/registry.js";
 import { storeClientFiles } from "../store/store-tls.js";
 import { clusterRoutes } from "./cluster-routes.js";
 import { dashboardRoutes } from "./dashboard-routes.js";
+import { AcceptedFindings } from "./doctor/accepted.js";
 import type { Checks } from "./doctor/checks.js";
 import { Doctor } from "./doctor/doctor.js";
+import { doctorRoutes } from "./doctor/routes.js";
 import { downMachineRoutes } from "./down-machine-routes.js";
 import type { EventSources } from "./events/cluster-event.js";
 import { eventRoutes } from "./events/event-routes.js";
@@ -128,7 +130,8 @@ export class NodeRoutes {
     const { router } = this;
     const reader = this.#reader;
     const { checks = [] } = this.#options;
-    const doctor = new Doctor({ view, models, peers, reader, cluster, checks });
+    const accepted = new AcceptedFindings({ store, keys, view });
+    const doctor = new Doctor({ view, models, peers, reader, cluster, checks, accepted });
     this.#doctor = doctor;
     const metrics = lazyMetrics({
       // A diagnosis asks every machine, so only the machines that may lead make one for metrics.
@@ -160,9 +163,7 @@ export class NodeRoutes {
     dashboardRoutes(router);
     tokenRoutes(router, { view, registry });
     reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });
-    router.on("GET /flotilla/v1/doctor", async ({ response, signal }) => {
-      sendJson(response, 200, await doctor.run(signal));
-    });
+    doctorRoutes(router, doctor);
     downMachineRoutes(router, { store, keys, view });
     runRoutes(router, { view, models, unplacedReason: (unit) => reader.info(unit)?.unplaced });
     rebalanceRoute(router, { store, keys, view, models, planner });

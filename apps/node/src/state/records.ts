@@ -6,6 +6,7 @@ import { HISTORY_KINDS } from "./kinds/history.js";
 import { IDENTITY_KINDS } from "./kinds/identities.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
+import { NOTICE_KINDS } from "./kinds/notices.js";
 import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
 import { ROLLOUT_KINDS } from "./kinds/rollouts.js";
 import { RUN_KINDS } from "./kinds/runs.js";
@@ -22,6 +23,7 @@ export const BASE_KINDS = {
   ...HISTORY_KINDS,
   ...IDENTITY_KINDS,
   ...MEMBERSHIP_KINDS,
+  ...NOTICE_KINDS,
   ...REPLACEMENT_KINDS,
   ...ROLLOUT_KINDS,
   ...RUN_KINDS,

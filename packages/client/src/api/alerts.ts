@@ -53,14 +53,22 @@ export interface Alert {
   readonly consequences: readonly string[];
 }
 
-/** An event that needs no action, and is sent once. */
+/** An event, which is sent once. */
 export interface Announcement {
-  /** A receiver may get an announcement twice, and can match on this. */
+  /** It is sent again only if its sender dies just after the delivery. A receiver can match on this. */
   readonly id: string;
-  readonly code: "image-updated";
+  readonly code:
+    | "image-updated"
+    | "volume-failed-over"
+    | "release-failed"
+    | "release-undone"
+    | "data-restored"
+    | "cluster-restored";
+  readonly severity: Finding["severity"];
   readonly where: string;
   readonly what: string;
-  /** When it began, in milliseconds since the epoch. */
+  readonly hint?: string;
+  /** When it happened, in milliseconds since the epoch. */
   readonly at: number;
 }
 

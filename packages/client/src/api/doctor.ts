@@ -45,6 +45,20 @@ export interface FindingMatch {
   readonly where?: string;
 }
 
+/** A finding that no longer counts, until it changes or clears. */
+export interface AcceptedFinding extends Finding {
+  readonly id: string;
+  readonly acceptedBy: string;
+  /** Milliseconds since the epoch. */
+  readonly acceptedAt: number;
+}
+
+/** Names a finding. */
+export interface PostFinding {
+  /** Its `id`. */
+  readonly finding: string;
+}
+
 /** The result of checking the whole cluster. */
 export interface Diagnosis {
   /**
@@ -52,6 +66,8 @@ export interface Diagnosis {
    * no problem was found.
    */
   readonly findings: readonly Finding[];
+  /** The findings that an admin has accepted, which `findings` lacks. Absent if there are none. */
+  readonly accepted?: readonly AcceptedFinding[];
   /** The number of machines that answered. */
   readonly machinesChecked: number;
 }

@@ -9,7 +9,7 @@ import type { ContainerRoutes } from "./containers.js";
 import type { DashboardRoutes } from "./dashboard.js";
 import type { DeploymentRoutes } from "./deployments/routes.js";
 import type { DockerSocketRoutes } from "./docker-socket.js";
-import type { Diagnosis } from "./doctor.js";
+import type { AcceptedFinding, Diagnosis, PostFinding } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
 import type { HistoryRoutes } from "./history.js";
@@ -259,6 +259,10 @@ export interface Routes
   "GET /flotilla/v1/reports": { role: "read"; gives: Reports };
   /** Checks every machine and the cluster as a whole, and returns the problems found. */
   "GET /flotilla/v1/doctor": { role: "read"; gives: Diagnosis };
+  /** Accepts a warning until it changes, or acknowledges lost writes. It holds for the whole cluster. */
+  "POST /flotilla/v1/doctor/accept": { role: "admin"; takes: PostFinding; gives: AcceptedFinding };
+  /** Makes an accepted finding count again. */
+  "POST /flotilla/v1/doctor/reopen": { role: "admin"; takes: PostFinding; gives: null };
   /** Lists the valid API tokens, oldest first. */
   "GET /flotilla/v1/tokens": { role: "admin"; gives: TokenInfo[] };
   /** Creates an API token. Its secret appears only in this response. */

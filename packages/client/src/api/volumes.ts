@@ -13,6 +13,8 @@ export interface VolumeInfo {
   readonly machineUp: boolean;
   /** True if the machine was removed from the cluster. Another one may have its name now. */
   readonly machineRemoved?: boolean;
+  /** A failover has orphaned it. Only it has the writes after this time, in milliseconds since the epoch. */
+  readonly lostWritesAfter?: number;
   /**
    * `pending`: the machine creates it when a unit starts. `moving`: it is being moved or restored.
    * `orphaned`: another copy is in effect. `deleting`: the machine has yet to delete it.

@@ -47,6 +47,7 @@ export const FINDING_CODES = {
     "docker-guard-missing": "Nothing keeps Docker from starting a project that has moved from it.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
+    "volume-writes-lost": "A failover has lost writes, and nobody has acknowledged that.",
     "volume-move-failed": "A move was abandoned within the last hour.",
     "volume-not-converted": "A volume should have snapshots, but is still a plain directory.",
     "volume-snapshot-incomplete": "A volume's snapshots lack some of its files.",

@@ -167,7 +167,7 @@ async function list({ api, output }: Context, fields: string[], isDefault: boole
     id: ({ id }) => id,
     machine: ({ machineName, machineUp, machineRemoved }) =>
       machineUp ? machineName || "-" : `${machineName} (${machineRemoved ? "removed" : "down"})`,
-    state: ({ state }) => state,
+    state: ({ state, lostWritesAfter }) => (lostWritesAfter ? `${state}, has lost writes` : state),
     size: ({ sizeBytes }) => (sizeBytes === undefined ? "-" : bytes(sizeBytes)),
     snapshots: ({ snapshots }) => (snapshots ? "yes" : "no"),
     path: ({ path = "" }) => path,

@@ -1,12 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterInfo, Diagnosis } from "@flotilla/client";
-import { diagnose } from "@flotilla/client/internal";
+import type { AcceptedFinding, ClusterInfo, Diagnosis, Finding } from "@flotilla/client";
+import { diagnose, machineDown } from "@flotilla/client/internal";
 import { downMachines } from "../../state/membership/roster.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Peers } from "../peers.js";
 import { collectReports, reportOfDownMachine } from "../report-routes.js";
 import type { UnitReader } from "../unit-info.js";
+import type { AcceptedFindings } from "./accepted.js";
 import { type Checks, runChecks } from "./checks.js";
 import { readClocks } from "./silent-clocks.js";
 import { stateFindings, wasStopped } from "./state-findings.js";
@@ -20,6 +21,7 @@ export interface DoctorOptions {
   readonly reader: UnitReader;
   readonly cluster: () => ClusterInfo;
   readonly checks: readonly Checks[];
+  readonly accepted: AcceptedFindings;
 }
 
 /** This many machines that are down are asked whether a clock or a disk is to blame. */
@@ -40,6 +42,34 @@ export class Doctor {
   }
 
   async run(signal: AbortSignal): Promise<Diagnosis> {
+    const { view, accepted } = this.#options;
+    const { revision } = view;
+    const { findings, machinesChecked } = await this.#examine(signal);
+    const diagnosis = { ...accepted.divide(findings), machinesChecked };
+    this.#latest = { diagnosis, at: performance.now() };
+
+    // Only a manager may write. If that fails, the next diagnosis tries again.
+    if (!view.isPartial && isComplete(findings)) {
+      accepted.forgetLapsed(findings, revision).catch(() => undefined);
+    }
+    return diagnosis;
+  }
+
+  /** Accepts a present finding for the whole cluster. */
+  async accept(id: string, author: string, signal: AbortSignal): Promise<AcceptedFinding> {
+    const { findings } = await this.#examine(signal);
+    const finding = await this.#options.accepted.accept(id, findings, author);
+    this.#latest = undefined;
+    return finding;
+  }
+
+  /** Makes an accepted finding count again. */
+  async reopen(id: string): Promise<void> {
+    await this.#options.accepted.undo(id);
+    this.#latest = undefined;
+  }
+
+  async #examine(signal: AbortSignal): Promise<Diagnosis> {
     const { view, models, peers, reader } = this.#options;
     const checks = this.#options.checks.flatMap(({ cluster }) => cluster ?? []);
     const down = downMachines(view)
@@ -83,9 +113,7 @@ export class Doctor {
       ],
       now: Date.now(),
     });
-    const diagnosis = { findings, machinesChecked: reports.reports.length };
-    this.#latest = { diagnosis, at: performance.now() };
-    return diagnosis;
+    return { findings, machinesChecked: reports.reports.length };
   }
 
   /** Returns a diagnosis for metrics, or undefined if the first one is still in progress. */
@@ -100,4 +128,10 @@ export class Doctor {
     }
     return this.#latest?.diagnosis;
   }
+}
+
+/** Tells whether every check has run on every machine. */
+function isComplete(findings: readonly Finding[]): boolean {
+  const gaps: readonly string[] = [...machineDown("").codes, "check-failed"];
+  return !findings.some(({ code }) => gaps.includes(code));
 }

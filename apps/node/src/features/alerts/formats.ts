@@ -37,12 +37,13 @@ export function requestOf(type: AlertType, message: AlertMessage): AlertRequest 
       return { method: "POST", headers: json, body: JSON.stringify({ text }) };
     }
     case "ntfy": {
-      const hasError = message.firing.some(({ severity }) => severity === "error");
+      const { firing, announcements = [] } = message;
+      const hasError = [...firing, ...announcements].some(({ severity }) => severity === "error");
       const headers = {
         "content-type": "text/plain; charset=utf-8",
         title: titleOf(message).replace(/[^ -~]/g, "?"),
         priority: hasError ? "high" : "default",
-        tags: message.firing.length > 0 ? "warning" : "white_check_mark",
+        tags: firing.length > 0 || hasError ? "warning" : "white_check_mark",
       };
       return { method: "POST", headers, body: truncate(textOf(message)) };
     }
@@ -50,11 +51,14 @@ export function requestOf(type: AlertType, message: AlertMessage): AlertRequest 
 }
 
 function titleOf({ cluster, test, firing, resolved, announcements = [] }: AlertMessage): string {
+  const updates = announcements.filter(({ code }) => code === "image-updated").length;
+  const events = announcements.length - updates;
   const parts = [
     ...(test ? ["test"] : []),
     ...(firing.length > 0 ? [`${firing.length} firing`] : []),
     ...(resolved.length > 0 ? [`${resolved.length} resolved`] : []),
-    ...(announcements.length > 0 ? [`${announcements.length} updated`] : []),
+    ...(updates > 0 ? [`${updates} updated`] : []),
+    ...(events > 0 ? [`${events} ${events === 1 ? "event" : "events"}`] : []),
   ];
   return `Flotilla cluster ${cluster}: ${parts.join(", ")}`;
 }
@@ -71,7 +75,10 @@ function textOf({ machine, test, firing, resolved, announcements = [] }: AlertMe
       ...details(alert),
     ]),
     ...resolved.map(({ where, subject = where, what }) => `resolved: ${subject}: ${what}`),
-    ...announcements.map(({ where, what }) => `${where}: ${what}`),
+    ...announcements.flatMap(({ where, what, hint }) => [
+      `${where}: ${what}`,
+      ...(hint === undefined ? [] : [`  hint: ${hint}`]),
+    ]),
   ].join("\n");
 }
 

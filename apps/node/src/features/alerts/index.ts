@@ -1,8 +1,6 @@
-import type { Announcement } from "@flotilla/client";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import { isTrial } from "../../state/membership/trial.js";
-import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { alertFindings } from "./findings.js";
@@ -18,14 +16,11 @@ const STORE_MS = 3_000;
 /** With an external store every machine may be a manager. Only this many report an outage of it. */
 const WATCHERS_MAX = 3;
 
-/** Lists recent events. Each is sent once to the receivers that have asked for announcements. */
-export const ANNOUNCEMENTS: ExtensionPoint<() => readonly Announcement[]> = new ExtensionPoint();
-
 interface Needs {
   readonly secrets: Secrets;
 }
 
-/** Sends doctor's findings to webhooks. Nothing is checked until the cluster has a receiver. */
+/** Sends doctor's findings and the cluster's events to webhooks. Nothing is checked until the cluster has a receiver. */
 export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   name: "alerts",
   kinds: ALERT_KINDS,
@@ -33,11 +28,7 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   open: openAlerts,
 };
 
-async function openAlerts(
-  context: FeatureContext,
-  { secrets }: Needs,
-  contributed: Contributed,
-): Promise<Feature> {
+async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
   const { config, directory, member, store, keys, view, machineId } = context;
   const closing = new AbortController();
   const { signal } = closing;
@@ -111,7 +102,6 @@ async function openAlerts(
         signal,
         log,
         diagnose: started.diagnose,
-        announcements: () => contributed.to(ANNOUNCEMENTS).flatMap((list) => list()),
         hasLease,
       });
       alertRoutes(started.router, receivers);

@@ -163,8 +163,12 @@ it.each([
 );
 
 describe("announcements", () => {
-  const updated = (id, at) => ({ id, at, code: "image-updated", where: "project shop", what: id });
-  const PRESENT = [updated("before", 5), updated("after", 20)];
+  const event = (code, severity) => ({ id: code, at: 5, code, severity, where: "shop", what: "" });
+  const PRESENT = [
+    event("image-updated", "warning"),
+    event("release-failed", "error"),
+    event("data-restored", "warning"),
+  ];
   const receiver = { type: "json", delayMs: 60_000, severity: "error", announcesSince: 10 };
 
   it("are sent once, also after a failure and by the next sender", async () => {
@@ -178,13 +182,19 @@ describe("announcements", () => {
       await outbox.update([], now, PRESENT);
       state = outbox.state;
     }
-    expect(sent).toEqual([{ firing: [], resolved: [], announcements: [PRESENT[1]] }]);
+    expect(sent).toEqual([{ firing: [], resolved: [], announcements: PRESENT.slice(0, 2) }]);
   });
 
-  it("go only to a receiver that has asked for them", async () => {
+  it.each([
+    [{ severity: "warning" }, ["release-failed", "data-restored"]],
+    [{ severity: "error" }, ["release-failed"]],
+    [{ type: "heartbeat" }, []],
+  ])("are selected for a receiver with %j and no updates", async (settings, expected) => {
     const sent = [];
-    const other = { ...receiver, announcesSince: undefined };
+    const other = { ...receiver, announcesSince: undefined, ...settings };
     await new Outbox(other, undefined, async (one) => void sent.push(one)).update([], 30, PRESENT);
-    expect(sent).toEqual([]);
+    expect(sent.flatMap(({ announcements = [] }) => announcements.map(({ id }) => id))).toEqual(
+      expected,
+    );
   });
 });

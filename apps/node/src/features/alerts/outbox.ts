@@ -41,9 +41,8 @@ export class Outbox {
     const tracked = isHeartbeat ? [] : track(this.state.tracked, findings, receiver, now);
     this.state = { ...this.state, tracked };
 
-    const { announcesSince = Infinity } = receiver;
     const wasSent = ({ id }: Announcement): boolean => this.state.announced?.includes(id) === true;
-    const wanted = present.filter(({ at }) => at >= announcesSince);
+    const wanted = present.filter((each) => isWanted(each, receiver));
     const announcements = wanted.filter((each) => !wasSent(each)).slice(0, ANNOUNCEMENTS_MAX);
     const announced = [...wanted.filter(wasSent), ...announcements].map(({ id }) => id);
     const changes = {
@@ -74,4 +73,10 @@ export class Outbox {
       this.#failedAt = now;
     }
   }
+}
+
+function isWanted({ code, severity }: Announcement, receiver: Receiver): boolean {
+  if (receiver.type === "heartbeat") return false;
+  if (code === "image-updated") return receiver.announcesSince !== undefined;
+  return severity === "error" || receiver.severity === "warning";
 }

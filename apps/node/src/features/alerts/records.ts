@@ -7,7 +7,7 @@ const receiver = fields({
   type: v.picklist(["json", "slack", "ntfy", "heartbeat"]),
   delayMs: v.number(),
   severity,
-  /** It gets the announcements from this time on, in milliseconds since the epoch. */
+  /** Present if it also hears of automatic updates: when it was added, in milliseconds since the epoch. */
   announcesSince: v.exactOptional(v.number()),
 });
 

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Announcement, Finding } from "@flotilla/client";
+import type { Finding } from "@flotilla/client";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
+import { announcementsAfter } from "../../state/announcements.js";
 import { encodeRecord } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
@@ -30,7 +31,6 @@ export interface SenderOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "machineId" | "log"> {
   readonly receivers: Pick<Receivers, "deliver">;
   readonly diagnose: (signal: AbortSignal) => Promise<readonly Finding[]>;
-  readonly announcements: () => readonly Announcement[];
   readonly hasLease: () => boolean;
   readonly signal: AbortSignal;
 }
@@ -53,7 +53,7 @@ export class Sender {
   }
 
   async pass(receivers: readonly SealedReceiver[]): Promise<void> {
-    const { diagnose, signal } = this.#options;
+    const { view, diagnose, signal } = this.#options;
     if (receivers.length === 0 || !this.#isSender()) {
       this.#outboxes.clear();
       return;
@@ -63,14 +63,14 @@ export class Sender {
     this.#checkedAt = performance.now();
     const findings = await withLimit(signal, DIAGNOSIS_MS, diagnose);
     if (!this.#isSender()) return;
-    const announcements = this.#options.announcements();
     const known = this.#outboxes;
     this.#outboxes = new Map();
     await Promise.all(
       receivers.map(async (each) => {
         const outbox = known.get(each.sealedUrl) ?? this.#open(each);
         this.#outboxes.set(each.sealedUrl, outbox);
-        await outbox.update(findings, Date.now(), announcements);
+        const added = view.records.alertReceiver.get(each.name)?.createRevision ?? Infinity;
+        await outbox.update(findings, Date.now(), announcementsAfter(view, added));
         await this.#save(each.name, outbox.state);
       }),
     );

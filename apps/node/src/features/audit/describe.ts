@@ -5,7 +5,9 @@ import { TEXT_MAX } from "./records.js";
 
 /** Body fields that name the target of a route without parameters. The first one present is used. */
 const TARGET_FIELDS =
-  "name reference tags image images source volume prefix repository version host".split(" ");
+  "name reference tags image images source volume prefix repository version host finding".split(
+    " ",
+  );
 /**
  * The only other fields of a body or query that are recorded. None of them holds a secret. An object is
  * recorded with all its fields. routes.test.ts fails for a field that is neither here nor exempt there.

@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { app, SECOND, startWatching, TAG, THIRD } from "../../../test/support/auto-update-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
+import { announcementsAfter } from "../../state/announcements.js";
 import { successorOf } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { resolveUnit } from "../../state/units/unit-resolver.js";
 import { pinnedImages } from "../images/pins.js";
-import { updateAnnouncements } from "./announcements.js";
 import { isDue, judge } from "./decisions.js";
 import { autoUpdateResolver } from "./watches.js";
 
@@ -257,7 +257,7 @@ describe("automatic updates", () => {
     await world.deploy({ action: "update", images: { [TAG]: digestOf("4") } });
     world.registry.digest = THIRD;
     await world.nextHour();
-    expect(updateAnnouncements(world.view)).toMatchObject([
+    expect(announcementsAfter(world.view, 0)).toMatchObject([
       { where: "project shop", what: `updated web (${TAG}) from 444444444444 to 333333333333` },
     ]);
   });

@@ -1,13 +1,11 @@
 import { backgroundTask } from "../../background-task.js";
 import type { Controller } from "../../engine/engine.js";
-import { ANNOUNCEMENTS, alertsFeature } from "../alerts/index.js";
 import { backupsFeature, mayBeCopy } from "../backups/index.js";
 import { dataFeature } from "../data/index.js";
 import { type Deployments, deploymentsFeature } from "../deployments/index.js";
 import type { Feature, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
-import { updateAnnouncements } from "./announcements.js";
 import { autoUpdateFindings } from "./findings.js";
 import { warnOfIdleSelection } from "./folders.js";
 import { otherWritersRecorder } from "./other-writers.js";
@@ -35,7 +33,6 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
   name: "auto-updates",
   kinds: AUTO_UPDATE_KINDS,
   needs: {
-    alerts: alertsFeature,
     backups: backupsFeature,
     data: dataFeature,
     deployments: deploymentsFeature,
@@ -55,7 +52,6 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
         return autoUpdateResolver(request);
       },
       checks: { cluster: () => autoUpdateFindings(context.view) },
-      contributions: [ANNOUNCEMENTS.contribute(() => updateAnnouncements(context.view))],
       start({ router, engine, resolvers }) {
         settingsRoutes(router, context);
         const controller = autoUpdateController({

@@ -7,6 +7,7 @@ import { modelOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { VolumeContext } from "./context.js";
 import { allCopies, isStaged, type VolumeCopy } from "./copies.js";
+import { lossOfCopy } from "./lost-writes.js";
 import { activeMove, usersByVolume } from "./placement.js";
 
 type Known = Pick<VolumeContext, "view" | "models">;
@@ -54,7 +55,9 @@ export function listVolumes(known: Known): VolumeInfo[] {
       ? home.id === copy.id && home.machine === copy.machine
       : !seen.has(place);
     if (isCurrent) seen.add(place);
-    return describe(copy, isCurrent ? "ready" : "orphaned");
+    if (isCurrent) return describe(copy, "ready");
+    const lostWritesAfter = lossOfCopy(view, copy)?.snapshotAt;
+    return { ...describe(copy, "orphaned"), ...(lostWritesAfter && { lostWritesAfter }) };
   });
   for (const [name, { value }] of view.records.volume) {
     if (!seen.has(`${name}/${value.machine}`)) list.push(describe({ ...value, name }, "pending"));

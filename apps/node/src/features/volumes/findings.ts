@@ -14,12 +14,13 @@ import {
 import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
+import { holderText, lostWriteFindings, readingHint } from "./lost-writes.js";
 import { hasFinished, startOfMove } from "./move-group.js";
 import { activeMove } from "./placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "./recovery-hint.js";
 import { replicaFindings } from "./replica-findings.js";
 
-/** Finds units that wait for their data, failed moves and orphaned copies. */
+/** Finds units that wait for their data, failed moves, lost writes and orphaned copies. */
 export function clusterFindings(context: VolumeContext & AdviceContext): KnownFinding[] {
   const { view } = context;
   const findings: KnownFinding[] = [];
@@ -37,7 +38,13 @@ export function clusterFindings(context: VolumeContext & AdviceContext): KnownFi
       hint: "the data is where it was; fix the cause and repeat the command",
     });
   }
-  return [...findings, ...replicaFindings(context), ...orphanFindings(listVolumes(context))];
+  const volumes = listVolumes(context);
+  return [
+    ...findings,
+    ...replicaFindings(context),
+    ...lostWriteFindings(view, volumes),
+    ...orphanFindings(volumes),
+  ];
 }
 
 /** Reports each orphaned copy. While the copy in effect is unavailable, one of them may be the way out. */
@@ -48,6 +55,12 @@ function orphanFindings(volumes: readonly VolumeInfo[]): KnownFinding[] {
     const isBusy = (one: VolumeInfo): boolean =>
       one.state === "moving" || (one.state === "ready" && !one.machineUp);
     if (volumes.some((one) => one.name === name && isBusy(one))) return [];
+    const finding = { severity: "warning", code: "volume-orphaned", where: name, key: id } as const;
+    if (volume.lostWritesAfter !== undefined) {
+      const hint = `${readingHint(volume)}; afterwards, flotilla volume rm ${name}@${id} deletes it`;
+      return [{ ...finding, what: holderText(volume, volume.lostWritesAfter), hint }];
+    }
+
     const isNewer = newerOrphan(volumes, name) === volume;
     const what = `${machineName} has a ${isNewer ? "newer " : ""}copy that no unit uses`;
     const use = anonymous
@@ -56,7 +69,7 @@ function orphanFindings(volumes: readonly VolumeInfo[]): KnownFinding[] {
     const hint = isNewer
       ? newerOrphanHint(volume)
       : `flotilla volume rm ${name}@${id} deletes it${use}`;
-    return [{ severity: "warning", code: "volume-orphaned", where: name, key: id, what, hint }];
+    return [{ ...finding, what, hint }];
   });
 }
 

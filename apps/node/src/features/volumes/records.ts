@@ -90,6 +90,8 @@ const volumeMove = fields({
   stopsFirst: v.exactOptional(v.array(v.string())),
   /** The target promotes this standby snapshot. The previous copies stay, as orphans. */
   failover: v.exactOptional(fields({ snapshot: copyId, ...loss })),
+  /** The new copies are clones of this snapshot of a user's. */
+  restores: v.exactOptional(v.string()),
   /** The move was abandoned, and has no effect any more. `at` is in milliseconds since the epoch. */
   failure: v.exactOptional(fields({ reason: v.string(), at: v.number() })),
 });

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { NodeError } from "../../../errors.js";
+import { announce, type News } from "../../../state/announcements.js";
 import { isTrial, TRIAL } from "../../../state/membership/trial.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
@@ -8,6 +9,13 @@ import { SETTINGS } from "../records.js";
 import { hasNewRestore, mayBeCopy, requireSettings, settingsOf } from "../settings.js";
 
 type Context = Pick<BackupContext, "view" | "keys" | "store">;
+
+const RESTORED: News = {
+  code: "cluster-restored",
+  severity: "warning",
+  where: "cluster",
+  what: "it was restored from a backup",
+};
 
 /**
  * Gives a cluster that was just restored a lineage of its own. Call it before the settings are written, which
@@ -43,6 +51,7 @@ async function recordRestores(
     putOp(keys.of("backupRestores", SETTINGS), encodeRecord("backupRestores", restores)),
     deleteOp(keys.of("trial", TRIAL)),
   ];
+  if (isNew) success.push(...announce({ view, keys }, RESTORED));
 
   const key = keys.of("backupSettings", SETTINGS);
   const settings = settingsOf(view);

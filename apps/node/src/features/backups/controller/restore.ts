@@ -11,6 +11,7 @@ import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
+import { announce, type News } from "../../../state/announcements.js";
 import { resourcesOf, watchInterruption } from "../../../state/data/claims.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -276,6 +277,7 @@ async function replaceAll(
     writes: () => [
       ...steps.flatMap((step) => resultWrites(director, step)),
       ...jobWrites(director, steps),
+      ...announce(director, restoreNews(steps)),
     ],
     report: (text) => void operation.report({ type: "status", text }),
     async stage(target, record) {
@@ -348,6 +350,13 @@ function resultWrites({ keys }: Director, step: Step<Snapshot>): RequestOp[] {
   if (type !== "path" || item?.machine === machine || step.layers[0]?.from) return [];
   const key = keys.of("backupResult", pathKey(machine, name));
   return [putOp(key, encodeRecord("backupResult", resultOf(snapshot)))];
+}
+
+function restoreNews(steps: readonly Step<Snapshot>[]): News {
+  const where = steps.map(({ name }) => name).join(", ");
+  const backups = new Set(steps.map(({ snapshot }) => snapshot.backup));
+  const what = `it was restored from backup ${[...backups].join(", ")}`;
+  return { code: "data-restored", severity: "warning", where, what };
 }
 
 function jobsOn(director: Director, steps: readonly Step[]): ReturnType<typeof jobsOnDataOf> {

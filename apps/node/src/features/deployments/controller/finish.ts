@@ -1,4 +1,5 @@
 import type { DeploymentFailure, ProjectRevision } from "@flotilla/client";
+import { announce } from "../../../state/announcements.js";
 import { keptFileWarnings } from "../../data/index.js";
 import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js";
 import { refusalsOf } from "../api/refusals.js";
@@ -12,6 +13,7 @@ import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { publishTags } from "../update/publish-tags.js";
 import { failureSince } from "./await-containers.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
+import { newsOf } from "./news.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
@@ -91,8 +93,10 @@ export async function finishDeployment(
   // The images that a cancelled deployment has built must not reach the next one.
   const writer = new ProgressWriter(options, leadership);
   const withdrawals = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
+  const news = newsOf(project, { ...record, ...change });
+  const outcomeWrites = [...history.success, ...(news ? announce(options, news) : [])];
   // Only the last write is certain to be in the transaction of the outcome.
-  const writes = { compare: history.compare, writes: [...withdrawals, [...history.success]] };
+  const writes = { compare: history.compare, writes: [...withdrawals, outcomeWrites] };
   const written =
     phase === "cancelled"
       ? await writer.write(stored, change, writes)

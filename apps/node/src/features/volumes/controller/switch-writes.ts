@@ -1,10 +1,12 @@
 import type { RequestOp } from "@flotilla/kv";
+import { announce } from "../../../state/announcements.js";
 import { isSticky, modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { putOp } from "../../../state/writes/registry.js";
 import type { VolumeContext } from "../context.js";
 import { type CopyName, copyKey } from "../copies.js";
+import { failoverNews } from "../lost-writes.js";
 import type { VolumeMove } from "../placement.js";
 import { stickyRecord } from "./binder.js";
 import { switchedHome } from "./next-step.js";
@@ -44,6 +46,7 @@ export function switchWrites(context: Known, move: VolumeMove): RequestOp[] {
       ...homeWrites(context, move, volume, now),
     ]),
     ...stickyWrites(context, move),
+    ...newsWrites(context, move, now),
   ];
 }
 
@@ -63,24 +66,42 @@ function predecessorWrites(context: Known, volume: MovedVolume, now: number): Re
 
 /** An anonymous volume has no record of its home: each machine uses its newest copy. */
 function homeWrites(
-  { view, keys }: Known,
+  context: Known,
   move: VolumeMove,
   volume: MovedVolume,
   now: number,
 ): RequestOp[] {
-  const { name, id, owner, snapshot: isFromSnapshot } = volume;
-  if (owner !== undefined) return [];
+  if (volume.owner !== undefined) return [];
+  const home = nextHome(context, move, volume, now);
+  return [putOp(context.keys.of("volume", volume.name), encodeRecord("volume", home))];
+}
+
+function nextHome(
+  { view }: Known,
+  move: VolumeMove,
+  volume: MovedVolume,
+  now: number,
+): Records["volume"] {
+  const { name, id, snapshot: isFromSnapshot } = volume;
   const made = view.records.volumeCopy.get(copyKey({ name, id }, move.to))?.value;
   // An orphaned copy that takes effect again has been written to since it was promoted.
   const base = isFromSnapshot ? made?.base : undefined;
   const { machineName } = stickyRecord(view, move.to);
-  const record = switchedHome(
-    view.records.volume.get(name)?.value,
-    move,
-    { id, machineName, base },
-    now,
-  );
-  return [putOp(keys.of("volume", name), encodeRecord("volume", record))];
+  return switchedHome(view.records.volume.get(name)?.value, move, { id, machineName, base }, now);
+}
+
+/** Announces a failover or the restore of a snapshot, once for all of its volumes. */
+function newsWrites(context: Known, move: VolumeMove, now: number): RequestOp[] {
+  const named = move.volumes.filter(({ owner }) => owner === undefined);
+  const where = named.map(({ name }) => name).join(", ");
+  if (move.restores !== undefined) {
+    const what = `it was restored from snapshot ${move.restores}`;
+    return announce(context, { code: "data-restored", severity: "warning", where, what });
+  }
+
+  const [first] = named;
+  const failover = move.failover && first && nextHome(context, move, first, now).failovers?.[0];
+  return failover ? announce(context, failoverNews(context.view, where, failover)) : [];
 }
 
 function stickyWrites({ view, keys, models }: Known, { to, units }: VolumeMove): RequestOp[] {

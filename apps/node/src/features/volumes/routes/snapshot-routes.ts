@@ -105,6 +105,7 @@ async function restore(
         to: machine,
         units: [...units],
         volumes: copies.map((copy) => ({ ...copy, fetch: false })),
+        restores: id,
       };
     },
     signal,

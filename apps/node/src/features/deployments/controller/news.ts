@@ -1,0 +1,39 @@
+import type { News } from "../../../state/announcements.js";
+import { displayName } from "../../images/index.js";
+import type { DeploymentRecord } from "../records.js";
+
+/** Describes the end of a deployment, if the receivers of alerts should hear of it. */
+export function newsOf(project: string, record: DeploymentRecord): News | undefined {
+  const { action, phase, author, isUnattended, updates, restores, failure, tasks = [] } = record;
+  const where = `project ${project}`;
+  // An automatic update that fails is a finding, which says whether it was undone.
+  if (isUnattended) {
+    if (phase !== "done" || updates === undefined) return undefined;
+    return { code: "image-updated", severity: "warning", where, what: describeUpdates(updates) };
+  }
+  if (action !== "up" && action !== "rollback") return undefined;
+
+  const [first] = tasks;
+  const hasRestoredData = !!restores && first?.role === "data" && first.state === "done";
+  const data = hasRestoredData ? ", with its data" : "";
+  if (phase === "failed") {
+    const subject = restores ? `the rollback to revision ${restores}${data}` : "a deployment";
+    const undone = tasks.filter(({ state }) => state === "reverted").map(({ service }) => service);
+    const outcome = undone.length > 0 ? `, and was undone for ${undone.join(", ")}` : "";
+    const what = `${subject} by ${author} has failed${outcome}: ${failure?.message}`;
+    const hint = `flotilla compose -p ${project} history shows its revisions`;
+    return { code: "release-failed", severity: "error", where, what, hint };
+  }
+
+  if (!restores || (phase !== "done" && !hasRestoredData)) return undefined;
+  const what = `${author} has rolled it back to revision ${restores}${data}`;
+  return { code: "release-undone", severity: "warning", where, what };
+}
+
+function describeUpdates(updates: NonNullable<DeploymentRecord["updates"]>): string {
+  const changes = updates.map(({ reference, services, from, to }) => {
+    const digests = `from ${displayName(from)} to ${displayName(to)}`;
+    return `updated ${services.join(", ")} (${displayName(reference)}) ${digests}`;
+  });
+  return changes.join("; ");
+}
