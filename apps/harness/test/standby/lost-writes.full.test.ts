@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { RealProcess, waitFor } from "@flotilla/test-support";
+import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
+import { RealProcess } from "../../src/index.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
 import { run } from "../run.js";
