@@ -184,7 +184,8 @@ describe.runIf(canRunStandby && hasDisks)("checkpoints under faults", { timeout:
     ]);
     const hashes = (all) => all.map(({ name, hash }) => [name, hash]);
     expect(hashes(await cluster.api.units())).toEqual(hashes(units));
-    expect(await cluster.api.projects.revisions("shop")).toEqual(history);
+    const failed = { outcome: "failed", reverted: expect.arrayContaining(["added"]) };
+    expect(await cluster.api.projects.revisions("shop")).toMatchObject([...history, failed]);
     const runs = new Set([...before, ...(await writes(running))].map((line) => line.split(".")[0]));
     expect(runs.size).toBe(1);
     await waitFor("no leftovers", isClean, SLOWLY);

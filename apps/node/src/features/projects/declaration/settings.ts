@@ -32,3 +32,12 @@ export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {})
     isDeepStrictEqual(new Set(a.include), new Set(b.include))
   );
 }
+
+/** Tells whether two sets of services and settings are the same once they are stored. */
+export function isSameSpec(a: ProjectSpec | undefined, b: ProjectSpec | undefined): boolean {
+  const storedForm = (spec: ProjectSpec | undefined): unknown =>
+    JSON.parse(JSON.stringify({ services: spec?.services, source: spec?.source }));
+  return (
+    isSamePolicy(a?.checkpoints, b?.checkpoints) && isDeepStrictEqual(storedForm(a), storedForm(b))
+  );
+}

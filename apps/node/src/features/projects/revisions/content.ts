@@ -1,8 +1,8 @@
 /** Builds the content of revisions, and compares it with the state that a deployment has left. */
-import { isDeepStrictEqual } from "node:util";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { importServices } from "../declaration/from-units.js";
 import type { Declaration } from "../declaration/records.js";
+import { isSameSpec } from "../declaration/settings.js";
 import { resourcesOf } from "../resources.js";
 import { changedServices, describeServices, type UnitGroup } from "./deployed-state.js";
 import type {
@@ -41,7 +41,7 @@ export function contentOf(
 /** Returns the differences of `left` from a revision, or undefined if there are none. */
 export function deviationFrom(requested: Revision, left: ProjectContent): Deviation | undefined {
   const differing = changedServices(requested.groups, left.groups);
-  const hasSameSettings = !requested.spec || isDeepStrictEqual(requested.spec, left.spec);
+  const hasSameSettings = !requested.spec || isSameSpec(requested.spec, left.spec);
   if (differing.length === 0 && hasSameSettings) return undefined;
 
   const names = new Set(left.groups.map(({ name }) => name));

@@ -1,7 +1,7 @@
 /** A project's records as one value, and its changes when a deployment is accepted and when it ends. */
-import { isDeepStrictEqual } from "node:util";
 import { importServices } from "../declaration/from-units.js";
 import type { Declaration, Running, Statement } from "../declaration/records.js";
+import { isSameSpec } from "../declaration/settings.js";
 import { declarationAfter } from "../declaration/statement.js";
 import {
   concluded,
@@ -100,8 +100,7 @@ function isNews(history: History, revision: Revision, request: RevisionRequest):
   if (revision.groups.length === 0) return false;
   if (newest === undefined || revision.changed.length > 0) return true;
   if (request.dividesData || checkpoints.has(newest.revision)) return true;
-  if (!isDeepStrictEqual(revision.spec, contentOf(project, deployed, declaration).spec))
-    return true;
+  if (!isSameSpec(revision.spec, contentOf(project, deployed, declaration).spec)) return true;
 
   // It is another attempt at a revision that has failed.
   const present = newest.changed.filter((name) => deployed.some(({ service }) => service === name));
