@@ -73,3 +73,20 @@ it("describes every module in the README", () => {
   const isDescribed = (name) => readme.includes(`\`${name}\``) || readme.includes(`\`${name}/\``);
   expect(LAYERS.flat().filter((name) => !isDescribed(name))).toEqual([]);
 });
+
+/** The files of `@flotilla/deploy` that queue, reserve, upload, submit or follow a deployment. */
+const DEPLOYING =
+  /\/(?:pipeline\/(?!require-done)|up\/(?:plan|upload|conclude)\.js|[\w/-]*-source\.js)/;
+
+it("deploys only through the public API of @flotilla/deploy", () => {
+  const internals = ["internal", "light", "units"].flatMap((entry) => {
+    const text = read(`../../../packages/deploy/src/${entry}.ts`);
+    return text.match(/(?<=from ")[^"]+/g);
+  });
+  expect(internals.length).toBeGreaterThan(10);
+  const reading = ["./source/read-source.js", "./unit-files/unit-source.js"];
+  expect(internals.filter((path) => DEPLOYING.test(path) && !reading.includes(path))).toEqual([]);
+
+  const ownSteps = /\bQueueTicket\b|deployments\s*\.(?:submit|prepare|start|follow|awaitTurn)\(/;
+  expect(sources.filter((file) => ownSteps.test(read(file)))).toEqual([]);
+});

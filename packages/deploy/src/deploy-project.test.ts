@@ -21,7 +21,7 @@ function hungClient() {
   const read = vi.fn(() => new Promise(() => {}));
   const prepare = vi.fn(async () => undefined);
   const lists = { list: read };
-  const deployments = { list: read, prepare };
+  const deployments = { list: () => new Promise(() => {}), prepare };
   const client = {
     machines: read,
     units: read,
@@ -106,12 +106,13 @@ it("loads a moved project with its remembered options, also through a link", asy
   writeFileSync(moved.variablesFile, "APP=app");
   symlinkSync(directory, join(moves, "link"));
 
-  const { client, read } = hungClient();
+  const { client } = hungClient();
   client.machines = () => Promise.reject(new Error("loaded"));
   const onEvent = vi.fn();
-  const options = { directory: join(moves, "link"), environment, onEvent };
+  const configure = vi.fn(() => ({}));
+  const options = { directory: join(moves, "link"), environment, onEvent, configure };
   await expect(planProject(client, options)).rejects.toThrow("loaded");
-  expect(read).toHaveBeenCalledWith("moved");
+  expect(configure.mock.calls[0][0].project.name).toBe("moved");
   // An unset variable would cause a warning.
   expect(onEvent).not.toHaveBeenCalled();
 

@@ -22,7 +22,7 @@ export type DeployErrorCode =
   | "cannot-run"
   /** The caller is limited to the project, and may not run one of its services. */
   | "not-allowed"
-  /** An image is missing, and may be neither pulled nor built. */
+  /** An image is missing and may be neither pulled nor built, or cannot be checked for an update. */
   | "no-image"
   /** The deployment would lose or replace data, or remove its protection. */
   | "data-conflict"

@@ -1,7 +1,14 @@
-import type { DeploymentInfo, ImageProgress, Warning } from "@flotilla/client";
+import type {
+  DeploymentInfo,
+  DeploymentPlan,
+  ImageCheck,
+  ImageProgress,
+  Warning,
+} from "@flotilla/client";
 import type { SourceLocation } from "@flotilla/compose";
 import type { Notice } from "@flotilla/compose/convert";
-import type { ProjectPlan } from "./up/project-plan.js";
+import type { DeployResult } from "./up/deploy-result.js";
+import type { PlanDetails, ProjectPlan } from "./up/project-plan.js";
 
 /** The subjects of warnings. Later releases may add to them. */
 export type DeployWarningCode =
@@ -23,6 +30,10 @@ export type DeployWarningCode =
   | "shared-resource"
   /** The revision does not keep all of the project's files. */
   | "source-incomplete"
+  /** A route is not served yet, or has a certificate that browsers do not trust. */
+  | "ingress"
+  /** A service that reads Docker's socket will not see Flotilla's containers. */
+  | "docker-socket"
   /** A pull has failed, and the image is built or kept instead. */
   | "pull-failed"
   /** A login or a proxy cannot be read from the user's Docker configuration. */
@@ -66,7 +77,11 @@ export type DeployEvent =
       readonly ahead: number;
     }
   /** The plan has passed all checks. It is made again if another deployment then comes first. */
-  | { readonly type: "planned"; readonly plan: ProjectPlan }
+  | { readonly type: "planned"; readonly plan: ProjectPlan; readonly details: PlanDetails }
+  /** The plan of Compose files as the cluster has accepted it. A built or pulled image can change it. */
+  | { readonly type: "replanned"; readonly plan: ProjectPlan }
+  /** The registries have been asked for newer images. */
+  | { readonly type: "images-checked"; readonly images: readonly ImageCheck[] }
   /** Transfers can overlap. */
   | { readonly type: "transfer-started"; readonly transfer: Transfer }
   /** This many bytes of a build's context or of a path are sent. */
@@ -85,6 +100,12 @@ export type DeployEvent =
   /** The transfer has succeeded or failed. */
   | { readonly type: "transfer-ended"; readonly transfer: Transfer }
   /** The cluster has the deployment, and continues it without the caller. */
-  | { readonly type: "submitted"; readonly deployment: DeploymentInfo }
+  | {
+      readonly type: "submitted";
+      readonly deployment: DeploymentInfo;
+      readonly plan: DeploymentPlan;
+    }
+  /** The Compose files are deployed. The call still rejects if no machine can serve their routes. */
+  | { readonly type: "deployed"; readonly result: DeployResult }
   /** The state of the deployment has changed. The last one has its outcome. */
   | { readonly type: "progress"; readonly deployment: DeploymentInfo };

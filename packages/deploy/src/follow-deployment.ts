@@ -1,7 +1,13 @@
-import type { Client, DeploymentInfo } from "@flotilla/client";
-import { followToEnd } from "./deployment/follow.js";
+import type { Client, DeploymentInfo, DeploymentPlan } from "@flotilla/client";
 import { observe } from "./observe.js";
-import type { DeployOptions, ObserveOptions } from "./options.js";
+import type { ConsentOptions, ObserveOptions } from "./options.js";
+import { followToEnd } from "./pipeline/follow.js";
+
+/** Options of {@link followDeployment}. */
+export interface FollowOptions extends ObserveOptions, Pick<ConsentOptions, "accept"> {
+  /** The plan that the submission has returned. Its warnings then come while it can still be cancelled. */
+  readonly plan?: DeploymentPlan | undefined;
+}
 
 /**
  * Follows a deployment of any kind until it has ended, such as one that an aborted `deployProject` has
@@ -15,10 +21,10 @@ import type { DeployOptions, ObserveOptions } from "./options.js";
  */
 export function followDeployment(
   client: Client,
-  { project, id }: Pick<DeploymentInfo, "project" | "id">,
-  options: ObserveOptions & Pick<DeployOptions, "accept"> = {},
+  deployment: Pick<DeploymentInfo, "project" | "id">,
+  options: FollowOptions = {},
 ): Promise<DeploymentInfo> {
   return observe(client, options, (context) =>
-    followToEnd(context, { deployment: { project, id } }),
+    followToEnd(context, { deployment, plan: options.plan }),
   );
 }

@@ -3,9 +3,9 @@ import type { Client } from "@flotilla/client";
 import { Consent } from "@flotilla/client/internal";
 import { abortable } from "@flotilla/internal";
 import { awaitCleanup } from "./await-cleanup.js";
-import type { DeployContext } from "./context.js";
+import type { DeployContext, UpContext } from "./context.js";
 import type { DeployEvent } from "./events.js";
-import type { DeployOptions, ObserveOptions } from "./options.js";
+import type { ConsentOptions, DeployOptions, ObserveOptions } from "./options.js";
 
 /**
  * Runs `work` with a context that passes its events to the caller. An error of the caller's handler aborts
@@ -13,8 +13,8 @@ import type { DeployOptions, ObserveOptions } from "./options.js";
  */
 export async function observe<T>(
   api: Client,
-  options: ObserveOptions & Pick<DeployOptions, "accept">,
-  work: (context: DeployContext) => Promise<T>,
+  options: ObserveOptions & ConsentOptions & Pick<DeployOptions, "environment">,
+  work: (context: UpContext) => Promise<T>,
 ): Promise<T> {
   const handlerFailed = new AbortController();
   const signal = AbortSignal.any([options.signal ?? [], handlerFailed.signal].flat());
@@ -32,8 +32,9 @@ export async function observe<T>(
 
   signal.throwIfAborted();
   try {
-    const consent = new Consent({ accept: options.accept });
-    const context = { api, signal, callerSignal: options.signal, consent, report, warn };
+    const { accept, confirm, environment = {}, signal: callerSignal } = options;
+    const consent = new Consent({ accept, ask: confirm });
+    const context = { api, signal, callerSignal, consent, environment, report, warn };
     return await awaitCleanup(work(context), signal);
   } finally {
     signal.throwIfAborted();

@@ -36,3 +36,12 @@ export async function runTransfer<T>(
     await report({ type: "transfer-ended", transfer });
   }
 }
+
+/** Returns the handler for a pull's progress. It drops the machine's announcement, which repeats `transfer-started`. */
+export function withoutAnnouncement({
+  onProgress,
+}: TransferObserver): TransferObserver["onProgress"] {
+  return async (event) => {
+    if (event.type !== "status" || !event.text.startsWith("Pulling ")) await onProgress(event);
+  };
+}

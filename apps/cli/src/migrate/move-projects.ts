@@ -1,6 +1,6 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
 import { consequence, harmless } from "@flotilla/client/internal";
-import { migrateDirectory, requireSupported } from "@flotilla/deploy/internal";
+import { migrateDirectory, requireSupported } from "@flotilla/deploy/internal/light";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";

@@ -10,6 +10,8 @@ interface ErrorOutput {
 /** Returns the function that prints the warnings of a deployment's steps. */
 export function warningPrinter(context: ErrorOutput): Warn {
   return ({ code, message, hint }) => {
+    // `printLoadWarnings` prints these, with their places.
+    if (code === "compose-file") return;
     if (code === "cluster") printWarning(context, message);
     else if (code === "unit-file") context.warn(message);
     else context.warn(reworded(message, (text) => printable(`warning: ${text}`)));

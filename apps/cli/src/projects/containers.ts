@@ -1,13 +1,8 @@
 import { constants } from "node:os";
 import type { Client, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import { containerName, runStatus } from "@flotilla/client/internal/status";
-import {
-  type DeployedService,
-  deployedServices,
-  readSnapshot,
-  replicaOf,
-  type Snapshot,
-} from "@flotilla/deploy/internal";
+import { type DeployedService, deployedServices, replicaOf } from "@flotilla/deploy/internal";
+import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal/light";
 import { isOneOf } from "@flotilla/internal";
 import { getMachine } from "../cluster/find-machine.js";
 import { CliError } from "../errors.js";

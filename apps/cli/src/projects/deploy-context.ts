@@ -1,6 +1,7 @@
 // Connects the steps of @flotilla/deploy to a command's output.
 
-import type { DeployContext, DeployEvent, Transfer } from "@flotilla/deploy/internal";
+import type { ConsentOptions, DeployEvent, ObserveOptions, Transfer } from "@flotilla/deploy";
+import type { DeployContext } from "@flotilla/deploy/internal";
 import type { Context } from "../command-context.js";
 import { printable } from "../output/printable.js";
 import { shortTime } from "../output/times.js";
@@ -13,15 +14,34 @@ export interface PrintOptions {
   readonly signal?: AbortSignal | undefined;
   /** Leaves out the progress of builds and pulls. */
   readonly quiet?: boolean | undefined;
-  /** Takes the events that are not printed here: `planned`, `submitted` and `progress`. */
-  readonly onEvent?: DeployContext["report"];
+  /** Takes the events that are not printed here, such as `planned` and `progress`. */
+  readonly onEvent?: DeployContext["report"] | undefined;
 }
 
-/** Returns the context for the steps of a deployment. It prints their warnings, waits and transfers. */
+/** Returns the options that print the warnings, waits and transfers of a call to `@flotilla/deploy`. */
+export function printingOptions(context: Context, options: PrintOptions = {}): ObserveOptions {
+  const { warn, report, signal } = deployContext(context, options);
+  return { signal, onEvent: (event) => (event.type === "warning" ? warn(event) : report(event)) };
+}
+
+/** Returns the options that pass the user's `--accept` on, and ask about other consequences. */
+export function consentOptions({ consent }: Context): ConsentOptions {
+  const confirm: ConsentOptions["confirm"] = async (consequences) => {
+    await consent.require(consequences);
+    return true;
+  };
+  return { accept: consent.acceptance.accept, confirm };
+}
+
+/** Returns the context for a build or a conversion outside a deployment. It prints their warnings, waits and transfers. */
 export function deployContext(context: Context, options: PrintOptions = {}): DeployContext {
   const { api, consent } = context;
   const { signal, quiet = false, onEvent } = options;
   const transfers = new Map<Transfer, TransferProgress>();
+  // An abort ends the events, so no transfer would report its end.
+  signal?.addEventListener("abort", () => {
+    for (const progress of transfers.values()) progress[Symbol.dispose]();
+  });
 
   const report: DeployContext["report"] = async (event) => {
     switch (event.type) {

@@ -1,4 +1,5 @@
-import { type LoadProject, type Selection, selectServices } from "@flotilla/deploy/internal";
+import type { LoadProject } from "@flotilla/deploy";
+import { type Selection, selectServices } from "@flotilla/deploy/internal";
 import type { Command } from "commander";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";

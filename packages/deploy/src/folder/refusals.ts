@@ -1,5 +1,5 @@
 /** The checks that `start`, `deploy` and their plans apply to a prepared folder. */
-import type { Client, PlanRequest } from "@flotilla/client";
+import type { PlanRequest, PlanResult } from "@flotilla/client";
 import { DeployError } from "../errors.js";
 import type { PreparedFolder } from "./plan/prepare.js";
 
@@ -36,13 +36,12 @@ export function placementRequest({ units, removed }: PreparedFolder): PlanReques
   };
 }
 
-/** Has the cluster check all files. Throws if a unit would lose its machine and find no other. */
-export async function refuseStranded(
-  api: Client,
+/** Throws if a unit would lose its machine and find no other. */
+export function refuseStranded(
   directory: string,
   prepared: PreparedFolder,
-): Promise<void> {
-  const { waiting } = await api.plan(placementRequest(prepared));
+  { waiting }: PlanResult,
+): void {
   const placed = prepared.units.filter(({ known }) => known?.target !== undefined);
   const stranded = waiting.filter(({ unit }) => placed.some(({ name }) => name === unit));
   if (stranded.length === 0) return;

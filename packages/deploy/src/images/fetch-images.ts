@@ -4,7 +4,7 @@ import type { BuildPlan, ConvertedService } from "@flotilla/compose/convert";
 import { contextImages } from "@flotilla/image/internal/build-context";
 import { concurrently } from "@flotilla/internal";
 import { callOptions, type UpContext } from "../context.js";
-import { runTransfer, type TransferObserver } from "../transfer.js";
+import { runTransfer, type TransferObserver, withoutAnnouncement } from "../transfer.js";
 import { implicitBuildArgs, sentContexts } from "./build-inputs.js";
 import { findCredentials } from "./credentials.js";
 import { type ImageAction, type ImageOptions, sourceOf } from "./plan-images.js";
@@ -76,11 +76,7 @@ function pullImage(
 ): Promise<ImageAction["fallback"]> {
   const { api, environment, warn, signal } = context;
   return runTransfer(context, { kind: "pull", reference }, async (progress) => {
-    // The machine announces the pull too, under the full name.
-    const onProgress: TransferObserver["onProgress"] = async (event) => {
-      if (event.type !== "status" || !event.text.startsWith("Pulling "))
-        await progress.onProgress(event);
-    };
+    const onProgress = withoutAnnouncement(progress);
     const owner = { ...(project && { project }), ...(deployment && { deployment }) };
     try {
       const credentials = await findCredentials([reference], environment, warn);

@@ -15,9 +15,9 @@ export interface ImageAction {
 /** The options of `up` that concern images. */
 export interface ImageOptions {
   /** If true, images are built even if the cluster has them. If false, none is built. */
-  readonly build?: boolean;
+  readonly build?: boolean | undefined;
   /** Overrides each service's `pull_policy`. */
-  readonly pull?: "always" | "missing" | "never";
+  readonly pull?: "always" | "missing" | "never" | undefined;
 }
 
 /** Returns the digest that a reference names in the cluster. */

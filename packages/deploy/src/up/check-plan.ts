@@ -65,7 +65,7 @@ function ignoredRestrictions(notices: readonly Notice[], { services }: ProjectPl
 }
 
 /** Returns the services and pods with the plan's instances. An autoscaler overrides the count in the file. */
-export function plannedDeployments({ services }: ReadProject, plan: ProjectPlan): Deployment[] {
+function plannedDeployments({ services }: ReadProject, plan: ProjectPlan): Deployment[] {
   return deploymentsOf(services).map((deployment) => {
     const planned = plan.services.find(({ service }) => service === deployment.service);
     return { ...deployment, instances: planned?.instances ?? deployment.instances };

@@ -30,6 +30,42 @@ export interface ProjectPlan extends CheckpointChanges {
   readonly consequences?: readonly Consequence[];
   readonly copy?: CopyPlan;
   readonly protection?: readonly ProtectionChange[];
+  /** The images that an update replaces. */
+  readonly updates?: NonNullable<DeploymentPlan["updates"]>;
+}
+
+/** The facts with which a display explains a plan and its progress. */
+export interface PlanDetails {
+  /** Rows for people on local paths, platforms and Docker's socket: verb, object, explanation. */
+  readonly rows: readonly string[][];
+  /** The services that run on a schedule. */
+  readonly scheduled?: readonly string[];
+  /** The services whose health or completion another one waits for. */
+  readonly needed?: readonly string[];
+  /** The deployed services that keep their containers, whatever the files say. */
+  readonly omitted?: readonly string[];
+  /** By service, the paths in place that have changed since its containers started. */
+  readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Returns the cluster's plan for a request to which the client adds nothing. */
+export function asProjectPlan(project: string, changes: DeploymentPlan): ProjectPlan {
+  const { services, containers, consequences, protection, updates } = changes;
+  const { checkpoint, dropsCheckpoints } = changes;
+  return {
+    project,
+    images: [],
+    uploads: [],
+    binds: [],
+    orphans: [],
+    services,
+    containers,
+    ...(consequences && { consequences }),
+    ...(protection && { protection }),
+    ...(updates && { updates }),
+    ...(checkpoint && { checkpoint }),
+    ...(dropsCheckpoints && { dropsCheckpoints }),
+  };
 }
 
 /** A submitted plan has no estimate and no offers. Those of the earlier plan apply if the data is the same. */

@@ -1,12 +1,5 @@
 import { markPromiseAsHandled } from "node:util";
-import type {
-  DeploymentInfo,
-  ImageInfo,
-  MachineInfo,
-  PathMount,
-  ProjectSource,
-  UnitInfo,
-} from "@flotilla/client";
+import type { ImageInfo, MachineInfo, PathMount, ProjectSource, UnitInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { DeployContext } from "../context.js";
@@ -52,8 +45,6 @@ export interface ReadProject {
   readonly machines: readonly MachineInfo[];
   readonly images: readonly ImageInfo[];
   readonly snapshot: Snapshot;
-  /** The project's last deployments, oldest first. */
-  readonly deployments: readonly DeploymentInfo[];
 }
 
 /** Reads the cluster and converts the selected services. It changes nothing. */
@@ -67,7 +58,6 @@ export async function readProject(
   // The stored files take two round trips, and only the conversion needs them.
   const stored = StoredFiles.open(api, name);
   const listings = Promise.all([
-    api.deployments.list(name),
     imagesOf(api, name, settings.copy?.from),
     api.units(),
     api.states(),
@@ -78,7 +68,7 @@ export async function readProject(
   // An unsupported machine would explain a failure of the other reads, so its error comes first.
   const machines = await api.machines();
   requireSupported(machines, `deploy project ${name}`);
-  const [deployments, images, units, states] = await listings;
+  const [images, units, states] = await listings;
 
   // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
   const pods = deployedPods(units, name);
@@ -118,7 +108,6 @@ export async function readProject(
     stored: await stored,
     machines,
     images,
-    deployments,
     isPartial: names.length > 0,
     recreates: (service) => isForced(service) || outdatedMounts.has(service),
     paths: data.treatments(services),

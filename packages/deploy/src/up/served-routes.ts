@@ -1,5 +1,4 @@
-// Decides whether ingress serves the routes of a deployed project. The command and the library share this.
-import { setTimeout as sleep } from "node:timers/promises";
+// Decides whether ingress serves the routes of a deployed project.
 import type {
   Client,
   Consequence,
@@ -9,13 +8,12 @@ import type {
   UnitStateInfo,
 } from "@flotilla/client";
 import { consequence, INGRESS_UNIT } from "@flotilla/client/internal";
-import { abortable, hasCapability, printable } from "@flotilla/internal";
+import { hasCapability, printable } from "@flotilla/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
-import { callOptions, type DeployContext } from "../context.js";
 import type { ProjectPlan } from "./project-plan.js";
 
 /** A service's unit and its file. */
-interface ServiceFile {
+export interface ServiceFile {
   readonly unit: string;
   readonly content: string;
 }
@@ -45,36 +43,14 @@ export interface IngressVerdict {
 const INGRESS_MS = 60_000;
 /** How long a proxy may still report a port as taken after it was freed, in milliseconds. */
 const PORT_RETRY_MS = 4_000;
-const POLL_MS = 200;
 const OUTDATED = "its proxy does not serve the current routes";
-
-/** Returns the work that an `up` has left undone on its routes. It waits for the proxies, but for no certificate. */
-export async function findUnservedRoutes(
-  context: Pick<DeployContext, "api" | "signal">,
-  plan: ProjectPlan,
-  services: readonly ServiceFile[],
-  { isLimited, wait }: { readonly isLimited: boolean; readonly wait?: boolean | undefined },
-): Promise<Consequence[]> {
-  if (!services.some(hasRoute)) return [];
-  const waits = wait !== false && changesServices(plan);
-  const began = performance.now();
-  for (;;) {
-    const state = await abortable(readIngressState(context.api, services), context.signal);
-    const verdict = judgeIngress(state, services, isLimited);
-    const withoutCertificates = { ...verdict, isPending: verdict.isLoading };
-    if (!waits || !isWorthWaiting(withoutCertificates, performance.now() - began)) {
-      return undoneRoutes(plan.project, ownRoutes(state.ingress, services), verdict);
-    }
-    await sleep(POLL_MS, undefined, callOptions(context));
-  }
-}
 
 /** Reads the state for {@link judgeIngress}, in one round trip. */
 export async function readIngressState(
   api: Client,
   services: readonly ServiceFile[],
 ): Promise<IngressState> {
-  const isServed = services.some(hasRoute);
+  const isServed = services.some((service) => urlsOf(service).length > 0);
   const [states, machines, ingress] = await Promise.all([
     api.states(),
     isServed ? api.machines() : [],
@@ -180,7 +156,9 @@ export function judgeIngress(
   return { isLoading, isPending, isBlocked, isPortTaken: isBlocked && blocked > 0, problems };
 }
 
-function hasRoute({ unit, content }: ServiceFile): boolean {
-  if (!content.includes("Ingress")) return false;
-  return (loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? []).length > 0;
+/** Returns the URLs under which ingress serves a service. */
+export function urlsOf({ unit, content }: ServiceFile): string[] {
+  if (!content.includes("Ingress")) return [];
+  const rules = loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? [];
+  return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
 }

@@ -2,7 +2,8 @@ import { createRequire } from "node:module";
 import type { ProcessInfo } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
 import { isServiceContainer } from "@flotilla/client/internal/status";
-import { readSnapshot, replicaOf } from "@flotilla/deploy/internal";
+import { replicaOf } from "@flotilla/deploy/internal";
+import { readPorts, readSnapshot } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
@@ -20,7 +21,7 @@ import {
   readTargets,
 } from "../../projects/containers.js";
 import { selectDeployed } from "../../projects/deployed.js";
-import { portsText, readPorts } from "../../projects/endpoints.js";
+import { portsText } from "../../projects/endpoints.js";
 import { type Invocation, isAsDocker } from "../../projects/invocation.js";
 import { containerOf } from "./unit-details.js";
 

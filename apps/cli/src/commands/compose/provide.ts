@@ -1,7 +1,7 @@
 import type { Project } from "@flotilla/compose";
 import type { BindPlan, ConvertedService, OneOffOptions } from "@flotilla/compose/convert";
 import { bindMountsOf } from "@flotilla/compose/internal";
-import type { PlannedBind } from "@flotilla/deploy/internal";
+import type { PlannedBind } from "@flotilla/deploy";
 import {
   checkCluster,
   checkConfinement,
@@ -12,11 +12,11 @@ import {
   type ImageOptions,
   ProjectData,
   planImages,
-  requireSupported,
   resourcesOf,
   StoredFiles,
   warnOfDownNetworks,
 } from "@flotilla/deploy/internal";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { deployContext } from "../../projects/deploy-context.js";
 import type { Invocation } from "../../projects/invocation.js";

@@ -5,7 +5,8 @@ import {
   judgeServices,
   withComposeNames,
 } from "@flotilla/client/internal/status";
-import type { Snapshot } from "@flotilla/deploy/internal";
+import type { Snapshot } from "@flotilla/deploy/internal/light";
+import { readPorts } from "@flotilla/deploy/internal/light";
 import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
@@ -23,7 +24,7 @@ import {
 import { shortNameOf } from "../../projects/deployed.js";
 import type { StateFilter } from "../../projects/docker-listing.js";
 import { labelsText, wantedStates } from "../../projects/docker-listing.js";
-import { mayHaveIngress, portsText, readPorts } from "../../projects/endpoints.js";
+import { mayHaveIngress, portsText } from "../../projects/endpoints.js";
 import { type Invocation, isAsDocker } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose ps`. */

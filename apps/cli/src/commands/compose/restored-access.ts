@@ -4,11 +4,12 @@ import { ClientError, type DeploymentPlan, type RevisionFile } from "@flotilla/c
 import { harmless, splitPins, withPins } from "@flotilla/client/internal";
 import { hostPathsOf, serviceFacts } from "@flotilla/compose/internal";
 import { hostPathRows, isTimer, type ServiceFile } from "@flotilla/deploy/internal";
+import { socketRows } from "@flotilla/deploy/internal/light";
 import { parseUnitFile } from "@flotilla/units";
 import { podContainerFiles, readComposeSection } from "@flotilla/units/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { socketRows } from "../../projects/up/socket-rows.js";
+import { reporting } from "../../output/warnings.js";
 
 /**
  * Returns the plan's rows for the paths of machines and the sockets that a rollback's services mount. It
@@ -43,7 +44,7 @@ async function readRows(
     .map((file) => ({ ...file, facts: serviceFacts(file) }));
   return [
     ...(await pathRows(context, project, services)),
-    ...(await socketRows(context, services, copy !== undefined)),
+    ...(await socketRows(reporting(context), services, copy !== undefined)),
   ];
 }
 

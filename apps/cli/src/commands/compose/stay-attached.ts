@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError } from "@flotilla/client";
 import { isActiveDeployment } from "@flotilla/client/internal";
-import { deployedServices, type Snapshot } from "@flotilla/deploy/internal";
+import { deployedServices } from "@flotilla/deploy/internal";
+import type { Snapshot } from "@flotilla/deploy/internal/light";
 import { ClusterPoller } from "../../projects/cluster-poller.js";
 import { containersOf, exitCodeOf, hasProcess, isStopped } from "../../projects/containers.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";

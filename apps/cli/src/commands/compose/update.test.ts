@@ -26,6 +26,8 @@ async function run(options, facts = {}) {
     ...facts,
   };
   const deployments = {
+    list: async () => [],
+    prepare: async () => deployment,
     checkImages: async () => [image],
     plan: vi.fn(async () => plan),
     submit: vi.fn(async () => ({ deployment, plan })),

@@ -1,14 +1,13 @@
-import type { DeploymentInfo, DeploymentPlan, ImageCheck, UpdateRequest } from "@flotilla/client";
+import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
-import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
+import { type DeployEvent, type ProjectPlan, updateProject } from "@flotilla/deploy";
+import { familiarReference, parseReference } from "@flotilla/image/reference";
 import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
-import { CliError } from "../../errors.js";
-import { credentialsFor } from "../../images/credentials.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { TransferProgress } from "../../output/transfer-progress.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
-import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
-import { deploy } from "../../projects/deployment/submit.js";
+import { printConsequences } from "../../projects/deployment/plan.js";
+import { printDeployment } from "../../projects/deployment/print-deployment.js";
 import { earlierUndoText, undoCommand } from "../../projects/deployment/undo-command.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
@@ -25,84 +24,38 @@ export async function update(
   services: readonly string[],
   options: UpdateOptions,
 ): Promise<void> {
-  const { context } = invocation;
-  const { output } = context;
+  const { context, environment } = invocation;
+  const { api, output } = context;
   const project = await projectNameOf(invocation);
-  const images = await checkImages(invocation, project, services);
-  if (services.length > 0) refuseAny(images, "skipped");
-  await output.say(`Images of project ${project}:\n${dataRows(images.map(imageRow))}`);
-  // Services that belong together must not get different versions because one check has failed.
-  refuseAny(images, "failed");
-
-  const newer = images.flatMap(({ reference, latest }) =>
-    latest ? [[reference, latest] as const] : [],
+  const { dryRun, checkpoint, leaveOut } = options;
+  const choices = { project, services, environment, dryRun, checkpoint, leaveOut };
+  const { images, plan, deployment } = await printDeployment(
+    context,
+    { onEvent: (event) => printEvent(context, project, event) },
+    (printing) => updateProject(api, { ...choices, ...printing }),
   );
-  if (newer.length === 0) {
+
+  if (plan === undefined) {
     return output.show({ project, images }, () => `Project ${project} has no newer images.\n`);
   }
-
-  const request: UpdateRequest = {
-    action: "update",
-    images: Object.fromEntries(newer),
-    ...(!options.checkpoint && { checkpoint: false }),
-    ...(options.leaveOut && { leaveOut: options.leaveOut }),
-  };
-  const plan = await fetchPlan(context, project, request);
-  await output.say(restartsText(plan) + checkpointText(plan));
-  printWarnings(context, plan);
-  const pause = pauseWarning(plan);
-  if (pause !== undefined) context.warn(requested(pause));
-  await acceptPlan(context, plan, options);
-  if (options.dryRun) return output.show({ project, images, plan }, () => "");
-
-  for (const [reference, digest] of newer) await pull(invocation, reference, digest);
-  const { deployment } = await deploy(context, project, request);
+  if (deployment === undefined) {
+    printConsequences(context, plan.consequences);
+    return output.show({ project, images, plan }, () => "");
+  }
   const { revision, checkpointOf } = deployment;
   await output.show({ project, images, revision, checkpointOf }, () => doneText(deployment));
 }
 
-/** Has the cluster check the images, with the caller's logins for the registries that it names. */
-async function checkImages(
-  { context, environment }: Invocation,
-  project: string,
-  services: readonly string[],
-): Promise<ImageCheck[]> {
-  const { deployments } = context.api;
-  const images = await deployments.checkImages(project, { services });
-
-  // The first check has shown which registries the project uses, so no other login leaves this computer.
-  const failed = images.filter(({ status }) => status === "failed");
-  const references = failed.map(({ reference }) => reference);
-  const credentials = await credentialsFor(references, environment, context);
-  if (Object.keys(credentials).length === 0) return images;
-  return deployments.checkImages(project, { services, credentials });
-}
-
-/** Throws for the first image with this status. */
-function refuseAny(images: readonly ImageCheck[], status: "skipped" | "failed"): void {
-  const image = images.find((candidate) => candidate.status === status);
-  if (image === undefined) return;
-
-  const { services, reason, hint } = image;
-  const others = images.length > 1 ? "; to update only the others, name their services" : "";
-  throw new CliError(printable(`cannot update ${services.join(", ")}: ${reason}`), {
-    hint: printable(`${hint}${others}`),
-  });
-}
-
-/** Pulls an image with the caller's logins and a progress display. The cluster would have neither. */
-async function pull(
-  { context, environment }: Invocation,
-  tagged: string,
-  digest: string,
-): Promise<void> {
-  const { tag: _tag, ...name } = parseReference(tagged);
-  const reference = formatReference({ ...name, digest });
-  const credentials = await credentialsFor([reference], environment, context);
-  using progress = new TransferProgress(process.stderr, {
-    name: familiarReference(parseReference(tagged)),
-  });
-  await context.api.images.pull({ reference, credentials }, { onProgress: progress.onProgress });
+/** Prints the checked images, and the plan. */
+async function printEvent(context: Context, project: string, event: DeployEvent): Promise<void> {
+  const { output } = context;
+  if (event.type === "images-checked") {
+    await output.say(`Images of project ${project}:\n${dataRows(event.images.map(imageRow))}`);
+  } else if (event.type === "planned") {
+    await output.say(restartsText(event.plan) + checkpointText(event.plan));
+    const pause = pauseWarning(event.plan);
+    if (pause !== undefined) context.warn(requested(pause));
+  }
 }
 
 function imageRow(image: ImageCheck): string[] {
@@ -122,7 +75,7 @@ function imageRow(image: ImageCheck): string[] {
 }
 
 /** Names the services that restart although they keep their images. */
-function restartsText({ services, updates = [] }: DeploymentPlan): string {
+function restartsText({ services, updates = [] }: ProjectPlan): string {
   const updated = updates.flatMap((image) => image.services);
   const names = services
     .filter(({ service, action }) => action !== "none" && !updated.includes(service))

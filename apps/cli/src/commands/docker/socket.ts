@@ -1,10 +1,10 @@
 import type { DockerRight, DockerSocketSettings } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
+import { accessText } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
-import { accessText } from "../../projects/up/socket-rows.js";
 import type { Verb } from "./verb.js";
 
 interface SocketOptions extends Partial<DockerSocketSettings> {

@@ -5,26 +5,17 @@ import type { Client, UnitInfo } from "@flotilla/client";
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { Project, Service } from "@flotilla/compose";
+import { type DeployOptions, deployProject, planProject } from "@flotilla/deploy";
 import type { UpSettings } from "@flotilla/deploy/internal";
-import {
-  checkPlan,
-  deployedFiles,
-  type PlannedUp,
-  planUp,
-  queueTicket,
-  type ReadProject,
-  readProject,
-  submitUp,
-} from "@flotilla/deploy/internal";
+import { deployedFiles, type ReadProject, readProject } from "@flotilla/deploy/internal";
 import { Command } from "commander";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { interruptibly } from "../../local-process/on-interrupt.js";
 import type { Environment } from "../../options/global-options.js";
 import { deployContext } from "../../projects/deploy-context.js";
-import { follow } from "../../projects/deployment/follow.js";
+import { printDeployment } from "../../projects/deployment/print-deployment.js";
 import { deploy } from "../../projects/deployment/submit.js";
-import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
+import { type Invocation, loaderOf, loadWithSelection } from "../../projects/invocation.js";
 import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";
 import type { ProjectOptions } from "../journal/records.js";
 
@@ -44,13 +35,17 @@ export const CREATE_ONLY: UpSettings = {
   checkpoint: false,
 };
 
+/** The move copies Docker's volumes, and grants a proxy its variables, before it starts a container. */
+const HANDLED_CONSEQUENCES = ["data-in-docker", "hidden-setting"];
+
 /** Converts a project for the cluster. It changes nothing. */
 export function convert(context: Context, project: Deployable): Promise<ReadProject> {
   return withComposeErrors(async () => {
     const invocation = invocationOf(context, project);
-    const { names, options } = await argumentsOf(invocation, project);
+    const { names, scale } = await argumentsOf(invocation, project);
     const selection = await loadWithSelection(invocation, names);
-    return readProject(deployContext(invocation.context), selection, options);
+    const settings = { ...CREATE_ONLY, replicas: new Map(Object.entries(scale)) };
+    return readProject(deployContext(invocation.context), selection, settings);
   });
 }
 
@@ -70,31 +65,34 @@ export function requireInPlace({ binds }: ReadProject): void {
   });
 }
 
-/** Plans the creation of a project's containers. It changes nothing, and throws if they could not run. */
-export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
-  const steps = deployContext(silent(context));
-  const planned = await planUp(steps, await convert(context, project), CREATE_ONLY);
-  const consequences = await checkPlan(steps, planned, CREATE_ONLY);
-  // The move copies Docker's volumes, and grants a proxy its variables, before it starts a container.
-  const handled = ["data-in-docker", "hidden-setting"];
-  await context.consent.require(consequences.filter(({ code }) => !handled.includes(code)));
-  return planned;
+/** Throws if a project's containers could not be created, or if the user refuses a consequence. */
+export function checkCreation(context: Context, project: Deployable): Promise<void> {
+  return withComposeErrors(async () => {
+    const { consequences = [] } = await planProject(
+      context.api,
+      await creationOf(context, project),
+    );
+    const open = consequences.filter(({ code }) => !HANDLED_CONSEQUENCES.includes(code));
+    await context.consent.require(open);
+  });
 }
 
-/** Creates a project's containers, and starts none. A plan that was made earlier shortens the downtime. */
-export async function createProject(
-  context: Context,
-  project: Deployable,
-  earlier?: PlannedUp,
-): Promise<void> {
-  const planned = earlier ?? (await planCreation(context, project));
-  const { environment } = project;
-  const submitted = await interruptibly(async (signal) => {
-    const steps = { ...deployContext(silent(context), { signal }), environment };
-    await using ticket = queueTicket(steps, project.options.name);
-    return await submitUp(steps, planned, ticket, CREATE_ONLY);
+/** Creates a project's containers, and starts none. */
+export function createProject(context: Context, project: Deployable): Promise<void> {
+  return withComposeErrors(async () => {
+    const creation = await creationOf(context, project);
+    await printDeployment(silent(context), { onlyCreates: true }, (printing) => {
+      const accept = [...(printing.accept ?? []), ...HANDLED_CONSEQUENCES];
+      return deployProject(context.api, { ...creation, ...printing, accept });
+    });
   });
-  await follow(silent(context), submitted);
+}
+
+async function creationOf(context: Context, project: Deployable): Promise<DeployOptions> {
+  const invocation = invocationOf(context, project);
+  const { names, scale } = await argumentsOf(invocation, project);
+  const { environment } = project;
+  return { ...CREATE_ONLY, environment, load: loaderOf(invocation), services: names, scale };
 }
 
 /** Starts these units, and records the `completed` ones as such. All others stay stopped. */
@@ -159,7 +157,7 @@ async function cancelDeployments(api: Client, project: string): Promise<void> {
 async function argumentsOf(
   { command, environment }: Invocation,
   { replicas }: Deployable,
-): Promise<{ names: string[]; options: UpSettings }> {
+): Promise<{ names: string[]; scale: Record<string, number> }> {
   const { services } = await loadComposeProject(command, environment, { quiet: true });
   const differing = Object.entries(services).filter(
     ([name, service]) => replicasOf(service) !== (replicas[name] ?? 0),
@@ -168,8 +166,7 @@ async function argumentsOf(
   const scaled = differing.flatMap(([name]) =>
     replicas[name] ? [[name, replicas[name]] as const] : [],
   );
-  const options = { ...CREATE_ONLY, ...(scaled.length > 0 && { replicas: new Map(scaled) }) };
-  return { names: isPartial ? Object.keys(replicas) : [], options };
+  return { names: isPartial ? Object.keys(replicas) : [], scale: Object.fromEntries(scaled) };
 }
 
 /** Returns the number of containers that a service's definition asks for. */

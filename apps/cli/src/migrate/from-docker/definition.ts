@@ -2,7 +2,8 @@
 import { posix } from "node:path";
 import type { MachineInfo } from "@flotilla/client";
 import { loadProject, type Mount, type Project } from "@flotilla/compose";
-import { migrateDirectory, type Remembered } from "@flotilla/deploy/internal";
+import type { Remembered } from "@flotilla/deploy/internal";
+import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf } from "../docker/labels.js";

@@ -1,7 +1,6 @@
-import type { PlannedUp } from "@flotilla/deploy/internal";
 import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { reserveAtBoot } from "../boot-routes.js";
-import { planCreation } from "../cluster/projects.js";
+import { checkCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
 import { requireRestorable } from "../docker/network-request.js";
 import { importImages } from "../images/index.js";
@@ -15,9 +14,6 @@ import { footprintOf } from "./footprints.js";
 import type { ArrivalPlan } from "./plan.js";
 import { createTwins } from "./self-removing.js";
 import { reliesOnAutomaticSocket } from "./socket-access.js";
-
-/** The deployments that were planned before the switch, by project. */
-export type EarlyPlans = Map<string, PlannedUp>;
 
 /** Returns the record of a planned move, and writes the files that it refers to. */
 export async function newArrival(
@@ -56,7 +52,7 @@ export async function prepareArrival(
   plan: ArrivalPlan,
   move: Arrival,
   transfer: VolumeTransfer,
-): Promise<EarlyPlans> {
+): Promise<void> {
   await requireRestorable(session.docker, move.networks);
 
   await beginStep(session, move, "images", "Importing the images that Docker runs");
@@ -64,11 +60,10 @@ export async function prepareArrival(
   const plannable = plan.candidates
     .filter((candidate) => canPlanEarly(candidate, move))
     .map(({ moved }) => moved.name);
-  const plans: EarlyPlans = new Map();
   for (const project of move.projects) {
     project.images = images.filter((image) => image.project === project.name);
     if (plannable.includes(project.name))
-      plans.set(project.name, await planCreation(session.context, deployableOf(project)));
+      await checkCreation(session.context, deployableOf(project));
   }
 
   await beginStep(session, move, "copy", "Copying the volumes while Docker serves");
@@ -81,7 +76,6 @@ export async function prepareArrival(
   move.baseline = await recordBaseline(session, "from-docker", pairs, move.networks);
   await reserveAtBoot([...session.journal.state.networks, ...move.networks], true);
   await createTwins(session, move);
-  return plans;
 }
 
 /** Tells whether the cluster can plan a project while Docker still has its networks and volumes. */

@@ -20,7 +20,7 @@ import { outlastTerminal, type Session } from "../session.js";
 import { resumeDeparture } from "../to-docker/run.js";
 import { findIntruders } from "./intruders.js";
 import type { ArrivalPlan } from "./plan.js";
-import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
+import { newArrival, prepareArrival } from "./prepare.js";
 import { endSecondWriters, settleIntruders, withoutSecondWriters } from "./second-writers.js";
 import { removeUnusedTwins, settleSelfRemoving } from "./self-removing.js";
 import { switchToFlotilla } from "./switch.js";
@@ -39,7 +39,7 @@ export async function resumeArrival(session: Session, move: Arrival): Promise<vo
     await settleIntruders(session, move, intruders);
   else if (intruders.length > 0) move.id = newMoveId();
 
-  await complete(session, move, async () => new Map());
+  await complete(session, move, async () => undefined);
 }
 
 /** Tells whether the user has deployed a project since its unfinished move started it. */
@@ -103,14 +103,14 @@ export async function undoArrival(
 async function complete(
   session: Session,
   move: Arrival,
-  prepare: (transfer: VolumeTransfer) => Promise<EarlyPlans>,
+  prepare: (transfer: VolumeTransfer) => Promise<void>,
 ): Promise<void> {
   const { journal, say } = session;
   try {
     await using transfer = new VolumeTransfer(session, "from-docker", move.volumes, move.id);
-    const plans = await prepare(transfer);
+    await prepare(transfer);
     outlastTerminal();
-    await switchToFlotilla(session, move, transfer, plans);
+    await switchToFlotilla(session, move, transfer);
   } catch (error) {
     if (!isSwitching(move)) {
       await journal.endMove();

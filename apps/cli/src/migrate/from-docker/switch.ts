@@ -35,7 +35,6 @@ import { beginStep, type Session } from "../session.js";
 import { differingAddresses, verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
 import { findIntruders, findOutsiders, refuseIntruders } from "./intruders.js";
-import type { EarlyPlans } from "./prepare.js";
 import { replaceSelfRemoving } from "./self-removing.js";
 import { withSocketAccess } from "./socket-access.js";
 
@@ -44,7 +43,6 @@ export async function switchToFlotilla(
   session: Session,
   move: Arrival,
   transfer: VolumeTransfer,
-  plans: EarlyPlans,
 ): Promise<void> {
   const { api, context, docker } = session;
   const requireNoIntruder = async (): Promise<void> =>
@@ -65,7 +63,7 @@ export async function switchToFlotilla(
     await bothSettled(createNetworks(api, move.networks), keepIdentities(api, move.projects));
 
     await beginStep(session, move, "create", "Creating Flotilla's containers");
-    await createProjects(session, move, plans);
+    await createProjects(session, move);
     await requireNoIntruder();
   }
 
@@ -160,13 +158,12 @@ async function plannedContainers(
   });
 }
 
-async function createProjects(session: Session, move: Arrival, plans: EarlyPlans): Promise<void> {
+async function createProjects(session: Session, move: Arrival): Promise<void> {
   const { api, context, environment, journal } = session;
   await withSocketAccess(session, move, async () => {
     for (const round of creationRounds(move.projects)) {
       await forProjects(session, round, async (project) => {
-        await createProject(context, deployableOf(project), plans.get(project.name));
-        plans.delete(project.name);
+        await createProject(context, deployableOf(project));
       });
     }
   });

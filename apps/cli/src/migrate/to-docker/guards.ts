@@ -1,6 +1,7 @@
 // Refuses the projects that Docker would run without their isolation or their data.
 import { hostPathsOf } from "@flotilla/compose/internal";
-import { ifAbsent, isInEffect } from "@flotilla/deploy/internal";
+import { isInEffect } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Detailed } from "../../containers/details.js";
 import { CliError } from "../../errors.js";

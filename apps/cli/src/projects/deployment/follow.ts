@@ -1,10 +1,10 @@
 import type { DeploymentInfo } from "@flotilla/client";
-import { DeployError, followTasks } from "@flotilla/deploy/internal";
+import { DeployError, followDeployment } from "@flotilla/deploy";
 import type { Context } from "../../command-context.js";
 import { fromDeployError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
 import { printable } from "../../output/printable.js";
-import { deployContext } from "../deploy-context.js";
+import { printingOptions } from "../deploy-context.js";
 import { failIfUndone } from "../undone.js";
 import { explainFailure } from "./explain-failure.js";
 import { lastLines } from "./last-lines.js";
@@ -14,7 +14,7 @@ import { checkpointUndoText } from "./undo-command.js";
 /** A deployment to follow. */
 export interface Followed extends ProgressOptions {
   /** By service, the paths in place that have changed since its containers started. */
-  readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
+  readonly editedPaths?: ReadonlyMap<string, readonly string[]> | undefined;
 }
 
 /** Prints a deployment's progress until it has ended. Rejects with its first failure, or with its undone work. */
@@ -35,11 +35,17 @@ export async function followWork(
   signal?: AbortSignal,
 ): Promise<DeploymentInfo> {
   using printer = new ProgressPrinter(context, followed);
-  const steps = deployContext(context, {
+  const options = printingOptions(context, {
     signal,
     onEvent: (event) => (event.type === "progress" ? printer.print(event.deployment) : undefined),
   });
-  return await followTasks(steps, followed).catch((error: unknown) => printer.rethrow(error));
+  const { deployment, plan } = followed;
+  try {
+    return await followDeployment(context.api, deployment, { ...options, plan });
+  } catch (error) {
+    const isUndone = DeployError.is(error) && error.code === "left-undone";
+    return isUndone && error.deployment ? error.deployment : await printer.rethrow(error);
+  }
 }
 
 /** Prints the states of one deployment. Until it is disposed, Ctrl-C says that the deployment continues. */

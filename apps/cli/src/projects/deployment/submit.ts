@@ -1,8 +1,8 @@
 import type { DeploymentRequest, SubmittedDeployment } from "@flotilla/client";
-import { submitQueued } from "@flotilla/deploy/internal";
+import { submitRequest } from "@flotilla/deploy";
 import type { Context } from "../../command-context.js";
 import { interruptibly } from "../../local-process/on-interrupt.js";
-import { deployContext } from "../deploy-context.js";
+import { consentOptions, printingOptions } from "../deploy-context.js";
 import { follow } from "./follow.js";
 
 /**
@@ -15,8 +15,10 @@ export async function submitInTurn(
   request: DeploymentRequest,
   expected?: string,
 ): Promise<SubmittedDeployment> {
-  const body = { request, ...(expected && { expected }) };
-  return interruptibly((signal) => submitQueued(deployContext(context, { signal }), project, body));
+  const options = { project, request, expected, ...consentOptions(context) };
+  return interruptibly((signal) =>
+    submitRequest(context.api, { ...options, ...printingOptions(context, { signal }) }),
+  );
 }
 
 /** Submits a request, and prints its progress until it has ended. Rejects with its failure. */

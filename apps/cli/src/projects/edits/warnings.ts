@@ -1,8 +1,8 @@
 // Names the local edits that `start`, `restart` or an `up` of some services does not apply.
 
 import { composeCommand, harmless } from "@flotilla/client/internal";
-import type { ReadProject, UpSettings } from "@flotilla/deploy/internal";
-import { deployedServices, pathInProject, portablePath } from "@flotilla/deploy/internal";
+import type { ReadProject } from "@flotilla/deploy/internal";
+import { pathInProject, portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
@@ -32,24 +32,14 @@ export async function warnOfUnappliedEdits(
   });
 }
 
-/** Warns of the edits that an `up` leaves out. It never throws. */
+/** Warns of the edits of the deployed services that an `up` leaves out. It never throws. */
 export async function warnOfOmittedEdits(
   invocation: Invocation,
-  read: ReadProject,
-  options: UpSettings,
+  omitted: readonly string[],
 ): Promise<void> {
   const { context, command } = invocation;
   // `run` only starts its dependencies, and nobody expects it to update other services.
-  if (command.name() === "run") return;
-
-  const { project, snapshot } = read;
-  const deployed = [...deployedServices(snapshot.units, project.name).keys()];
-  // The plan has its own warning for orphans.
-  const handled = new Set([...read.services, ...read.orphans].map(({ service }) => service));
-  const unselected = deployed.filter((service) => !handled.has(service));
-  const omitted = options.recreate === false ? deployed : unselected;
-
-  if (omitted.length === 0) return;
+  if (command.name() === "run" || omitted.length === 0) return;
 
   await printWarnings(context, async function* () {
     for (const comparison of await findEdits(invocation, omitted)) {

@@ -1,4 +1,4 @@
-import type { UpSettings } from "@flotilla/deploy/internal";
+import type { UpChoices } from "@flotilla/deploy";
 import { CliError } from "../../errors.js";
 import { boolean, type Environment } from "../../options/global-options.js";
 import { numberOption } from "../../options/number-option.js";
@@ -8,7 +8,9 @@ import type { CopyOptions } from "./copy-options.js";
 import { copyRequest } from "./copy-options.js";
 
 /** Options of `flotilla compose up`. */
-export interface UpOptions extends Omit<UpSettings, "replicas" | "limits" | "copy">, CopyOptions {
+export interface UpOptions extends Omit<UpChoices, "scale" | "limits" | "copy">, CopyOptions {
+  readonly deps: boolean;
+  readonly dryRun?: boolean;
   readonly quiet?: boolean;
   readonly detach?: boolean;
   readonly scale?: readonly string[];
@@ -20,10 +22,11 @@ export interface UpOptions extends Omit<UpSettings, "replicas" | "limits" | "cop
 }
 
 /** Parses the options. Throws for one that is not valid. */
-export function settingsOf(options: UpOptions): UpSettings {
+export function choicesOf(options: UpOptions): UpChoices {
   const limits = checkOptions(options);
-  const replicas = options.scale && new Map(options.scale.map(parseScale));
-  return { ...options, limits, ...(replicas && { replicas }), ...copyRequest(options) };
+  const scale = Object.fromEntries((options.scale ?? []).map(parseScale));
+  const defaults = { rerunJobs: false, waitForCertificates: true };
+  return { ...defaults, ...options, limits, scale, ...copyRequest(options) };
 }
 
 /** Parses `SERVICE=COUNT`. */

@@ -1,6 +1,6 @@
 import type { CopyPlan, DeploymentPlan, ServicePlan } from "@flotilla/client";
-import type { ConvertedService } from "@flotilla/compose/convert";
-import { bindRow, isTimer, PROJECT_TERMS, type ProjectPlan } from "@flotilla/deploy/internal";
+import type { ProjectPlan } from "@flotilla/deploy";
+import { isTimer } from "@flotilla/deploy/internal";
 import { composeKeysText } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
@@ -11,8 +11,8 @@ import { protectionRow } from "./protection-rows.js";
 /** Formats a plan as aligned lines: verb, object, explanation. */
 export function planText(
   plan: ProjectPlan,
-  services: readonly ConvertedService[],
-  hostPaths: readonly string[][] = [],
+  rows: readonly string[][],
+  scheduled: readonly string[] = [],
 ): string {
   const fetched = plan.images.flatMap((image) => image.services);
   const mounted = new Set(plan.binds.map(({ shown }) => shown));
@@ -23,13 +23,12 @@ export function planText(
       `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
     ]),
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
-    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown), PROJECT_TERMS)),
-    ...hostPaths,
+    ...rows,
     ...plan.orphans
       .filter(({ remove }) => remove)
       .map(({ service }) => ["remove", service, "orphan"]),
   ];
-  const changes = changesText(plan, { above, converted: services, fetched });
+  const changes = changesText(plan, { above, scheduled, fetched });
   return `Plan for project ${plan.project}:\n${changes}${checkpointText(plan)}`;
 }
 
@@ -37,7 +36,8 @@ export function planText(
 interface OwnFacts {
   /** Its own rows, which come first. */
   readonly above?: readonly string[][];
-  readonly converted?: readonly ConvertedService[];
+  /** The services that run on a schedule. */
+  readonly scheduled?: readonly string[];
   /** The services whose images are yet to be built or pulled. */
   readonly fetched?: readonly string[];
 }
@@ -45,15 +45,14 @@ interface OwnFacts {
 /** Formats the cluster's plan for an `up` or a rollback. */
 export function changesText(
   { services, copy, protection = [] }: Pick<DeploymentPlan, "services" | "copy" | "protection">,
-  { above = [], converted = [], fetched = [] }: OwnFacts = {},
+  { above = [], scheduled = [], fetched = [] }: OwnFacts = {},
 ): string {
-  const convertedOf = (name: string) => converted.find(({ service }) => service === name);
   return dataRows([
     ...above,
     ...(copy ? copyRows(copy) : []),
     ...protection.map(protectionRow),
     ...services.map((one) =>
-      serviceRow(one, convertedOf(one.service), fetched.includes(one.service)),
+      serviceRow(one, scheduled.includes(one.service), fetched.includes(one.service)),
     ),
   ]);
 }
@@ -62,10 +61,10 @@ export function changesText(
 export function revisedText(
   printed: ProjectPlan,
   plan: ProjectPlan,
-  services: readonly ConvertedService[],
+  scheduled: readonly string[] = [],
 ): string {
   const textOf = (...plans: ServicePlan[]): string =>
-    changesText({ services: plans }, { converted: services });
+    changesText({ services: plans }, { scheduled });
   const known = new Set(printed.services.map((one) => textOf(one)));
   const revised = plan.services.filter((one) => !known.has(textOf(one)));
   const checkpoint = checkpointText(plan) === checkpointText(printed) ? "" : checkpointText(plan);
@@ -82,12 +81,8 @@ export function containersText({ containers }: Pick<DeploymentPlan, "containers"
   return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
 }
 
-/** Returns a service's row. A rollback has no `converted` service. */
-function serviceRow(
-  plan: ServicePlan,
-  converted: ConvertedService | undefined,
-  mayChange: boolean,
-): string[] {
+/** Returns a service's row. */
+function serviceRow(plan: ServicePlan, isScheduled: boolean, mayChange: boolean): string[] {
   const { service, action, changed, instances, add, start, remove, timer, isJob } = plan;
   const count = instances.length;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
@@ -95,7 +90,7 @@ function serviceRow(
   if (plan.unit !== undefined) return unitRow(plan, plan.unit);
   if (action === "schedule") return [action, service, "its timer is set"];
   if (action === "create") {
-    if (timer ?? converted?.timer) return [action, service, "job, runs on its schedule"];
+    if (timer || isScheduled) return [action, service, "job, runs on its schedule"];
     if (instances.some((name) => !name.includes("@"))) return [action, service, "on every machine"];
     return [action, service, isJob ? "job, runs once" : replicas];
   }

@@ -1,45 +1,25 @@
 /** `start` and `deploy` of a folder. They submit it as a project, and the cluster deploys that. */
 
-import type { SubmittedDeployment, UpRequest } from "@flotilla/client";
-import { isActiveDeployment, isOvertaken, type QueueTicket } from "@flotilla/client/internal";
+import type { DeploymentPlan } from "@flotilla/client";
 import {
-  type DeploySettings,
-  deployRequest,
-  folderDataInDocker,
-  type PreparedFolder,
-  prepareFolder,
-  queueTicket,
-  refuseEdits,
-  refuseStranded,
-  reportFailure,
-  reserve,
-  startRequest,
-} from "@flotilla/deploy/internal";
-import { requireSupported } from "@flotilla/deploy/internal/light";
-import { folderNameOf } from "@flotilla/deploy/internal/units";
+  deployFolder as deploy,
+  type FolderChoices,
+  type FolderPlan,
+  type FolderResult,
+} from "@flotilla/deploy";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { withTheirContainers } from "../../cluster-units/pod-arguments.js";
 import { limitOf } from "../../cluster-units/wait.js";
 import type { Context } from "../../command-context.js";
-import { interruptibly } from "../../local-process/on-interrupt.js";
-import { deployContext } from "../../projects/deploy-context.js";
 import { follow } from "../../projects/deployment/follow.js";
-import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { printDeployment } from "../../projects/deployment/print-deployment.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 
-/** What a command asks for. */
-interface Intent {
-  /** Whether edits restart running units. */
-  readonly replace: boolean;
-  /** Returns the request for a folder, or throws if the command refuses it. */
-  readonly requestOf: (prepared: PreparedFolder) => UpRequest;
-}
-
-interface SubmittedFolder {
-  readonly prepared: PreparedFolder;
-  readonly submitted: SubmittedDeployment;
+/** A folder that the cluster has. `changes` is the cluster's plan for it. */
+interface SubmittedFolder extends FolderResult {
+  readonly changes: DeploymentPlan | undefined;
 }
 
 /** `flotilla start`. With `replace`, edited and removed files apply. Otherwise they are an error. */
@@ -48,118 +28,59 @@ export async function startFolder(
   directory: string,
   options: DesireOptions & { readonly replace: boolean },
 ): Promise<void> {
-  const folder = await submitFolder(context, directory, {
-    replace: options.replace,
-    requestOf(prepared) {
-      if (!options.replace) refuseEdits(directory, prepared);
-      return startRequest(prepared);
-    },
-  });
+  const mode = options.replace ? "replace" : "start";
+  const folder = await submitFolder(context, { directory, mode });
   // Without edits, the deployment only writes the units, which the next command may need.
   if (options.block || !options.replace) await followFolder(muted(context), folder, options);
-  await reportUnits(context, folder.prepared, options);
+  await reportUnits(context, folder.plan, options);
 }
 
 /** `flotilla deploy`. */
 export async function deployFolder(
   context: UnitContext,
   directory: string,
-  options: DesireOptions & DeploySettings,
+  options: DesireOptions & Omit<FolderChoices, "directory" | "mode">,
 ): Promise<void> {
-  const folder = await submitFolder(context, directory, {
-    replace: true,
-    requestOf: (prepared) => deployRequest(prepared, options),
-  });
-  await context.output.say(folderPlanText(folder.prepared.name, folder.submitted.plan));
+  const folder = await submitFolder(context, { ...options, directory });
+  await context.output.say(folderPlanText(folder.plan.project, folder.changes ?? folder.plan));
   if (options.block) await followFolder(context, folder, options);
-  await reportUnits(context, folder.prepared, options);
+  await reportUnits(context, folder.plan, options);
 }
 
-/** Submits a folder once its project has no other deployment. The files depend on what is deployed. */
-async function submitFolder(
-  context: Context,
-  directory: string,
-  intent: Intent,
-): Promise<SubmittedFolder> {
-  requireSupported(await context.api.machines(), `deploy ${directory}`);
-  const folder = await interruptibly(async (signal) => {
-    await using ticket = queueTicket(deployContext(context, { signal }), folderNameOf(directory));
-    for (;;) {
-      try {
-        const result = await attempt(context, directory, intent, ticket, signal);
-        if (result !== "busy") return result;
-      } catch (error) {
-        if (!isOvertaken(error)) throw error;
-      }
-      await ticket.wait();
-    }
-  });
-  printWarnings(context, folder.submitted.plan);
-  return folder;
-}
-
-/** Prepares, checks and submits a folder. Returns `busy` if its project has an active deployment. */
-async function attempt(
-  context: Context,
-  directory: string,
-  { replace, requestOf }: Intent,
-  ticket: QueueTicket,
-  signal: AbortSignal,
-): Promise<SubmittedFolder | "busy"> {
-  const { api, output } = context;
-  const deployments = await api.deployments.list(folderNameOf(directory));
-  if (deployments.some(isActiveDeployment)) return "busy";
-
-  const prepared = await prepareFolder(deployContext(context), directory, { replace });
-  const request = requestOf(prepared);
-  await refuseStranded(api, directory, prepared);
-  await output.say(pathsText(prepared));
-  try {
-    await acceptPlan(context, await api.deployments.plan(prepared.name, request));
-    const inDocker = await folderDataInDocker(api, directory, prepared);
-    await context.consent.require([...prepared.consequences, ...inDocker]);
-  } catch (error) {
-    const failed = { findProject: () => prepared.name, services: [], error };
-    await reportFailure({ api, callerSignal: signal }, failed);
-    throw error;
-  }
-
-  // Reserve the project, so that no other deployment deletes what is sent.
-  const preparation = { after: deployments.at(-1)?.id ?? "", folder: true };
-  await using reservation = await reserve({ api, signal }, prepared.name, ticket.id, preparation);
-  ticket.markUsed();
-  try {
-    await prepared.provide(reservation.signal);
-    const submitted = await context.consent.send((acceptance) =>
-      ticket.submit({ request, ...acceptance }),
-    );
-    reservation.handOver();
-    return { prepared, submitted };
-  } catch (error) {
-    throw await reservation.explain(error);
-  }
+/** Submits a folder. The command's time limit applies only to what follows. */
+async function submitFolder(context: Context, choices: FolderChoices): Promise<SubmittedFolder> {
+  let changes: DeploymentPlan | undefined;
+  const result = await printDeployment(
+    context,
+    {
+      async onEvent(event) {
+        if (event.type === "planned") await context.output.say(pathsText(event.details));
+        if (event.type === "submitted") changes = event.plan;
+      },
+    },
+    (printing) => deploy(context.api, { ...choices, ...printing, detach: true }),
+  );
+  return { ...result, changes };
 }
 
 /** Follows a deployment within the command's time limit. */
 async function followFolder(
   context: Context,
-  { prepared, submitted }: SubmittedFolder,
+  { deployment, changes }: SubmittedFolder,
   options: DesireOptions,
 ): Promise<void> {
-  using limit = limitOf(`the deployment of ${prepared.name}`, options);
-  await follow(context, submitted, limit.signal).catch((error: unknown) => {
-    throw limit.signal.aborted ? limit.signal.reason : error;
-  });
+  using limit = limitOf(`the deployment of ${deployment.project}`, options);
+  await follow(context, { deployment, ...(changes && { plan: changes }) }, limit.signal);
 }
 
 /** Reports the outcome for each unit. It waits for those that start, and lists the others, which may never run. */
 async function reportUnits(
   context: UnitContext,
-  { units, removed }: PreparedFolder,
+  { units, removed }: FolderPlan,
   options: DesireOptions,
 ): Promise<void> {
   const { api, outcomes } = context;
-  for (const { name } of removed) {
+  for (const name of removed) {
     if (options.block)
       await outcomes.add({ unit: name, result: "destroyed" }, `Destroyed ${name}\n`);
     else await outcomes.add({ unit: name, result: "triggered" });

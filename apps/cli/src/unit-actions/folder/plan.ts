@@ -1,29 +1,25 @@
-import type { PlanRequest, PlanResult } from "@flotilla/client";
-import {
-  DEPLOY,
-  deployRequest,
-  folderDataInDocker,
-  placementRequest,
-  prepareFolder,
-  refuseEdits,
-  startRequest,
-} from "@flotilla/deploy/internal";
-import { requireSupported } from "@flotilla/deploy/internal/light";
+import type { PlanRequest } from "@flotilla/client";
+import { type FolderChoices, type FolderPreview, planFolder as preview } from "@flotilla/deploy";
 import type { Context } from "../../command-context.js";
-import { deployContext } from "../../projects/deploy-context.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
+import { printDeployment } from "../../projects/deployment/print-deployment.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { membersOf } from "./stop.js";
+
+type Simulation = FolderPreview["placement"];
 
 /** Simulates `start`, `deploy`, `stop` or `destroy` of a folder. */
 export async function planFolder(
   context: Context,
   verb: string,
   directory: string,
-  options: { readonly replace: boolean },
-): Promise<{ readonly request: PlanRequest; readonly result: PlanResult }> {
-  const request = await requestOf(context, verb, directory, options);
-  const result = await context.api.plan(request);
+  { replace }: { readonly replace: boolean },
+): Promise<Simulation> {
+  const startMode = replace ? "replace" : "start";
+  const { request, result } =
+    verb === "start" || verb === "deploy"
+      ? await printPlan(context, { directory, mode: verb === "start" ? startMode : "deploy" })
+      : await simulateStop(context, verb, directory);
   const units = result.units.map((unit) => ({
     ...unit,
     warnings: unit.warnings.filter(isNewWarning),
@@ -36,32 +32,31 @@ function isNewWarning(warning: string): boolean {
   return !/^\S+:\d+:\d+: /.test(warning);
 }
 
-async function requestOf(
-  context: Context,
+async function printPlan(context: Context, choices: FolderChoices): Promise<Simulation> {
+  const plan = await printDeployment(
+    context,
+    {
+      async onEvent(event) {
+        if (event.type === "planned") await context.output.say(pathsText(event.details));
+      },
+    },
+    (printing) => preview(context.api, { ...choices, ...printing }),
+  );
+  await context.output.say(folderPlanText(plan.project, plan));
+  printConsequences(context, plan.consequences);
+  return plan.placement;
+}
+
+async function simulateStop(
+  { api }: Context,
   verb: string,
   directory: string,
-  { replace }: { readonly replace: boolean },
-): Promise<PlanRequest> {
-  if (verb === "start" || verb === "deploy") {
-    requireSupported(await context.api.machines(), `deploy ${directory}`);
-    const prepared = await prepareFolder(deployContext(context), directory, {
-      replace: replace || verb === "deploy",
-    });
-    if (verb === "start" && !replace) refuseEdits(directory, prepared);
-    const up = verb === "start" ? startRequest(prepared) : deployRequest(prepared, DEPLOY);
-    const plan = await context.api.deployments.plan(prepared.name, up);
-    await context.output.say(pathsText(prepared) + folderPlanText(prepared.name, plan));
-    const inDocker = await folderDataInDocker(context.api, directory, prepared);
-    printConsequences(context, [
-      ...(plan.consequences ?? []),
-      ...prepared.consequences,
-      ...inDocker,
-    ]);
-    return placementRequest(prepared);
-  }
-
-  const members = await membersOf(context.api, directory);
-  if (verb === "destroy") return { destroy: members.map(({ name }) => name) };
+): Promise<Simulation> {
+  const members = await membersOf(api, directory);
   const loaded = members.filter(({ desired }) => desired !== "inactive");
-  return { units: loaded.map(({ name }) => ({ name, desired: "loaded" })) };
+  const request: PlanRequest =
+    verb === "destroy"
+      ? { destroy: members.map(({ name }) => name) }
+      : { units: loaded.map(({ name }) => ({ name, desired: "loaded" })) };
+  return { request, result: await api.plan(request) };
 }

@@ -25,8 +25,8 @@ export interface PlannedPaths {
   readonly files: readonly StoredFile[];
   /** Explains each local path: verb, path, explanation. */
   readonly rows: readonly string[][];
-  /** The volume that each local path has, or would have if it were pinned. */
-  readonly volumes: readonly string[];
+  /** Each names the volume that its path has, or would have if it were pinned. */
+  readonly binds: readonly PlannedBind[];
   readonly consequences: readonly Consequence[];
   /** Links and fills the volumes of local paths. */
   readonly createVolumes: () => Promise<void>;
@@ -53,7 +53,7 @@ export async function planPaths(context: DeployContext, inputs: PathInputs): Pro
     return {
       files: [],
       rows: [],
-      volumes: [],
+      binds: [],
       consequences: [],
       createVolumes: async () => undefined,
     };
@@ -92,7 +92,7 @@ export async function planPaths(context: DeployContext, inputs: PathInputs): Pro
   return {
     files,
     rows: binds.map((bind) => bindRow(bind, isChanged(bind), FOLDER_TERMS)),
-    volumes: binds.map(({ volume }) => volume),
+    binds,
     consequences,
     async createVolumes() {
       await data.recordPaths();

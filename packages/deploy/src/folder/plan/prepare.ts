@@ -1,45 +1,15 @@
 /** Turns a directory into the units of a project, and compares them with the cluster's. */
-import { createHash } from "node:crypto";
-import { basename } from "node:path";
 import type { Consequence, DesiredState } from "@flotilla/client";
-import { harmless, requested } from "@flotilla/client/internal";
-import type { StoredFile } from "@flotilla/compose/convert";
-import { storedFilePrefix } from "@flotilla/compose/internal";
-import { labelOf } from "@flotilla/internal/node";
-import { formatDiagnostic } from "@flotilla/units";
 import type { DeployContext } from "../../context.js";
-import { StoredFiles } from "../../project/stored-files.js";
+import type { PlannedBind } from "../../data/planned-bind.js";
 import type { Draft } from "../compiler/draft.js";
-import {
-  contentOf,
-  draftsOf,
-  type Folder,
-  type FolderUnit,
-  type LocalVariables,
-} from "../compiler/folder.js";
-import { Graph } from "../compiler/graph.js";
-import { findGroups, type Group, modelOf, tieGroup, volumesOf } from "../compiler/groups.js";
-import {
-  refuseTakenNames,
-  reportProblems,
-  warnOfLeftVolumes,
-  warnOfOutsideLinks,
-} from "./checks.js";
-import { takenContainerNames } from "./container-names.js";
-import {
-  type Deployed,
-  type DeployedUnit,
-  isElsewhere,
-  originOf,
-  readDeployed,
-  readUnits,
-  SECTION,
-} from "./deployed.js";
-import { applyMachineEnvFiles } from "./machine-env-files.js";
-import { mistypedUnits } from "./mistyped-units.js";
-import { planPaths } from "./paths.js";
-import { readFolder } from "./read-folder.js";
-import { refuseBrokenDependencies } from "./removed-units.js";
+import { contentOf, draftsOf, type Folder, type FolderUnit } from "../compiler/folder.js";
+import type { Graph } from "../compiler/graph.js";
+import { modelOf, volumesOf } from "../compiler/groups.js";
+import { readChecked } from "./checked-folder.js";
+import { warnOfLeftVolumes, warnOfOutsideLinks } from "./checks.js";
+import { completeUnits } from "./complete-units.js";
+import { type Deployed, type DeployedUnit, SECTION } from "./deployed.js";
 import { claimVolumes } from "./volume-owners.js";
 
 /** A unit as the folder wants it. */
@@ -66,6 +36,10 @@ export interface PreparedFolder {
   readonly removed: readonly DeployedUnit[];
   /** The volumes that its units mount, and have not mounted so far. */
   readonly addedVolumes: readonly string[];
+  /** The variables and uploads that the cluster lacks. */
+  readonly uploads: readonly string[];
+  /** The treatment of each local path. */
+  readonly binds: readonly PlannedBind[];
   /** Explains each local path: verb, path, explanation. */
   readonly pathRows: readonly string[][];
   /** The consequences that only this computer can see, because they concern its files. */
@@ -83,117 +57,37 @@ export async function prepareFolder(
   directory: string,
   options: { readonly replace: boolean } = { replace: true },
 ): Promise<PreparedFolder> {
-  const { api } = context;
-  const deployed = await readDeployed(api, directory);
-  const folder = await readFolder(context, directory, deployed);
-  const clashes = [
-    ...(await mistypedUnits(context, folder, deployed)),
-    ...(await takenContainerNames(context, folder, deployed)),
-  ];
-  reportProblems(context, { ...folder, diagnostics: [...folder.diagnostics, ...clashes] });
+  const checked = await readChecked(context, directory);
+  const { folder, deployed, known } = checked;
+  const { graph, launched, paths, files, stored } = await completeUnits(context, checked, options);
 
-  const drafts = folder.units.flatMap(draftsOf);
-  const origin = originOf(directory, deployed);
-  if (isElsewhere(directory, deployed)) {
-    // The plan of the paths refuses a copy that has data of its own.
-    const text = `${directory} is taken for a copy of ${origin}, which has the same name`;
-    context.warn({ code: "folder", message: harmless(text) });
-  }
-
-  const newNames = drafts.map(({ name }) => name.name).filter((name) => !deployed.has(name));
-  const namesakes = await readUnits(api, newNames);
-  await refuseTakenNames(api, folder, namesakes);
-  const known: Deployed = new Map([...deployed, ...namesakes]);
-  await refuseBrokenDependencies(context, folder, deployed);
-
-  const graph = new Graph(drafts);
-  const { groups, warnings } = findGroups(folder, graph);
-  for (const warning of warnings) {
-    context.warn({ code: "unit-file", message: requested(formatDiagnostic(warning)) });
-  }
-  const launched = launchedUnits(folder, graph, groups);
-
-  // The paths come before the leaders, because a treatment can tie a unit to a machine.
-  const stored = await StoredFiles.open(api, folder.name);
-  for (const draft of drafts) mark(draft, folder, origin);
-  const secrets = folder.variables.flatMap((variables) => asSecret(variables, folder, stored));
-  const paths = await planPaths(context, { folder, groups, deployed: known, stored });
-  markJobs(graph, launched);
-  const earlier = new Map([...known].map(([name, { draft }]) => [name, draft]));
-  for (const group of groups) tieGroup(group, { graph, started: launched, deployed: earlier });
-
-  warnOfLeftVolumes(context, folder, known, paths.volumes);
+  const pathVolumes = paths.binds.map(({ volume }) => volume);
+  warnOfLeftVolumes(context, folder, known, pathVolumes);
   const recordVolumes = await claimVolumes(context, folder, known);
-  await applyMachineEnvFiles(context, folder, known, options);
   await warnOfOutsideLinks(context, graph);
 
-  const mounted = [...known.values()].flatMap(({ draft }) => volumesOf(draft));
   const own = wantedUnits(folder, graph, launched, known);
   const units = [...own, ...scaledInstances(own, deployed)];
+  const volumes = folder.units.flatMap(draftsOf).flatMap(volumesOf);
+  const mounted = [...known.values()].flatMap(({ draft }) => volumesOf(draft));
+  const missing = files.filter(({ kind, name }) => !stored.has(kind, name));
   return {
     name: folder.name,
     units,
     removed: [...deployed.values()].filter(
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
-    addedVolumes: drafts.flatMap(volumesOf).filter((volume) => !mounted.includes(volume)),
+    addedVolumes: volumes.filter((volume) => !mounted.includes(volume)),
+    uploads: [...new Set(missing.map(({ origin }) => origin))],
+    binds: paths.binds,
     pathRows: paths.rows,
     consequences: paths.consequences,
     async provide(signal) {
       await recordVolumes();
-      await stored.store([...secrets, ...paths.files], signal);
+      await stored.store(files, signal);
       await paths.createVolumes();
     },
   };
-}
-
-/** Returns what [Install] enables, with all that it pulls in. If it enables nothing, the whole folder counts. */
-function launchedUnits(folder: Folder, graph: Graph, groups: readonly Group[]): Set<Draft> {
-  const enabled = graph.nodes.filter(({ name }) => folder.enabled.has(name.name));
-  const started = graph.startedWith(enabled.length > 0 ? enabled : graph.standalone());
-
-  // The machine runs a job for the unit that pulls it in. A launch of its own would run it twice.
-  const isRunByMachine = (draft: Draft): boolean => {
-    const neighbours = groups
-      .map((group) => group.flatMap(draftsOf))
-      .find((all) => all.includes(draft));
-    return graph.isJobOf(draft, (other) => started.has(other) && !!neighbours?.includes(other));
-  };
-  return new Set([...started].filter((draft) => !isRunByMachine(draft)));
-}
-
-function mark(draft: Draft, folder: Folder, origin: string): void {
-  draft.add(SECTION, "Name", folder.name);
-  draft.add(SECTION, "Origin", origin);
-  draft.add(SECTION, "File", basename(draft.path));
-  // The instances that `scale` makes inherit this line.
-  if (draft.name.isTemplate) draft.add(SECTION, "Template", "yes");
-}
-
-/** A job that is not launched runs only when another unit starts. Its edit must therefore change that unit. */
-function markJobs(graph: Graph, launched: ReadonlySet<Draft>): void {
-  for (const draft of launched) {
-    for (const job of graph.jobsOf(draft).filter((other) => !launched.has(other))) {
-      const digest = createHash("sha256").update(job.text()).digest("hex").slice(0, 16);
-      draft.add(SECTION, "Job", `${job.name.name} ${digest}`);
-    }
-  }
-}
-
-/** Replaces a unit's local env files with a secret. Its name depends on the values, so an edit is a new version. */
-function asSecret(
-  { draft, values, lines }: LocalVariables,
-  folder: Folder,
-  stored: StoredFiles,
-): StoredFile | [] {
-  draft.remove(...lines);
-  if (values.size === 0) return [];
-
-  const value = Buffer.from(JSON.stringify(Object.fromEntries([...values].sort())));
-  const label = labelOf(`env.${draft.name.prefix}`);
-  const name = `${storedFilePrefix(folder.name)}${label}.${stored.fingerprint(value)}`;
-  draft.add("X-Flotilla", "Secret", `${name},type=variables`);
-  return { kind: "secret", name, value, origin: draft.path };
 }
 
 function wantedUnits(

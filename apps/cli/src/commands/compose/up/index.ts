@@ -1,15 +1,23 @@
-import { reportFailure, runUp, type Up } from "@flotilla/deploy/internal";
-import { interruptibly } from "../../../local-process/on-interrupt.js";
+import { markPromiseAsHandled } from "node:util";
+import {
+  type DeployOptions,
+  deployProject,
+  type LoadedProject,
+  planProject,
+  type UpChoices,
+} from "@flotilla/deploy";
 import { refuseReturned } from "../../../migrate/guard/returned.js";
-import { deployContext } from "../../../projects/deploy-context.js";
-import { type Invocation, loadWithSelection, projectNameOf } from "../../../projects/invocation.js";
+import { printDeployment } from "../../../projects/deployment/print-deployment.js";
+import { type Invocation, loaderOf } from "../../../projects/invocation.js";
+import { type ComposeOptions, printLoadWarnings } from "../../../projects/load-project.js";
 import { warnOfOtherDirectory } from "../../../projects/source/other-directory.js";
 import {
+  choicesOf,
   foregroundOption,
-  settingsOf,
   type UpOptions,
   withWaitSetting,
 } from "../../../projects/up/options.js";
+import type { Watch } from "./until-exit.js";
 import { UpPrinter } from "./up-printer.js";
 
 /** `flotilla compose up`. */
@@ -18,11 +26,8 @@ export function upCommand(
   names: readonly string[],
   options: UpOptions,
 ): Promise<void> {
-  return up(
-    invocation,
-    names,
-    withWaitSetting({ ...options, named: names }, invocation.environment),
-  );
+  const given = withWaitSetting(options, invocation.environment);
+  return up(invocation, names, { ...given, rerunJobs: true });
 }
 
 /** Deploys services for `up`, `create` or `run`. Nothing changes before the plan is printed. */
@@ -31,54 +36,57 @@ export async function up(
   names: readonly string[],
   options: UpOptions,
 ): Promise<void> {
-  const parsed = await parse(invocation, names, options);
-  if (foregroundOption(options) === undefined) return runAndPrint(invocation, parsed, options);
+  if (foregroundOption(options) === undefined) return deployAndPrint(invocation, names, options);
 
   // In the foreground, the deployment only starts the services. A container's exit is the result.
-  const { untilExit } = await import("./until-exit.js");
-  return untilExit(invocation, parsed.selection, options, (watched) => {
-    const settings = { ...parsed.settings, awaited: new Set<string>(), watched };
-    return runAndPrint(invocation, { ...parsed, settings }, options);
+  const { untilExit, watchOf } = await import("./until-exit.js");
+  let watch: Watch | undefined;
+  await deployAndPrint(invocation, names, options, (loaded) => {
+    watch = watchOf(loaded, names, options);
+    return { awaited: new Set(), watched: watch.watched };
   });
+  if (watch !== undefined && !options.dryRun) await untilExit(invocation, watch, options);
 }
 
-/** Parses the options and loads the Compose files. */
-async function parse(
+/** Calls `@flotilla/deploy`, and prints its events. `choose` adds choices that depend on the files. */
+async function deployAndPrint(
   invocation: Invocation,
   names: readonly string[],
   options: UpOptions,
-): Promise<Up> {
-  const beganMs = performance.now();
+  choose?: (loaded: LoadedProject) => UpChoices,
+): Promise<void> {
+  const { context, command, environment } = invocation;
+  const { quiet, dryRun, from, start } = options;
+
+  // A faulty option is thrown inside the call, so that the cluster learns of the failed `up`.
+  const choices = Promise.try(choicesOf, options);
+  markPromiseAsHandled(choices);
+  const source: DeployOptions = {
+    environment,
+    name: command.optsWithGlobals<ComposeOptions>().projectName,
+    services: names,
+    copy: from === undefined ? undefined : { from },
+    load: loaderOf(invocation),
+    async configure(loaded) {
+      const parsed = await choices;
+      await printLoadWarnings(loaded.project);
+      await warnOfOtherDirectory(invocation, loaded.project);
+      await refuseReturned(invocation, loaded.project);
+      return { ...parsed, ...choose?.(loaded) };
+    },
+  };
+
+  using printer = new UpPrinter(invocation, options);
+  const run = dryRun ? planProject : deployProject;
   try {
-    const settings = settingsOf(options);
-    const selection = await loadWithSelection(invocation, names);
-    await warnOfOtherDirectory(invocation, selection.project);
-    await refuseReturned(invocation, selection.project);
-    return { selection, settings, beganMs };
+    await printDeployment<unknown>(
+      context,
+      { quiet, onlyCreates: start === false, onEvent: (event) => printer.onEvent(event) },
+      (printing) => run(context.api, { ...source, ...printing }),
+    );
   } catch (error) {
-    const findProject = (): Promise<string> => projectNameOf(invocation);
-    const failed = { findProject, services: names, from: options.from, error };
-    if (!options.dryRun) await reportFailure(invocation.context, failed);
+    // A faulty option comes before any fault of the files.
+    await choices;
     throw error;
   }
-}
-
-/** Runs the steps of `@flotilla/deploy`, and prints their events and their result. */
-async function runAndPrint(
-  invocation: Invocation,
-  parsed: Up,
-  { quiet }: UpOptions,
-): Promise<void> {
-  const { context, environment } = invocation;
-  using printer = new UpPrinter(invocation, parsed.settings);
-  const running = interruptibly((signal) => {
-    const steps = deployContext(context, {
-      signal,
-      quiet,
-      onEvent: (event) => printer.onEvent(event),
-    });
-    return runUp({ ...steps, environment }, { ...parsed, observer: printer });
-  });
-  const outcome = await running.catch((error: unknown) => printer.rethrow(error));
-  await printer.printResult(outcome);
 }

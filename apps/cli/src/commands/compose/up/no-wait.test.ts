@@ -1,19 +1,17 @@
-import { goalOf } from "@flotilla/deploy/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { checkOptions, withWaitSetting } from "../../../projects/up/options.js";
 import { WaitHint } from "./wait-hint.js";
 
 it.each([
-  [{}, undefined, "ready"],
-  [{ detach: true }, "", "ready"],
-  [{ wait: false }, undefined, "started"],
-  [{}, "false", "started"],
-  [{}, "0", "started"],
-  [{ wait: true }, "false", "ready"],
-  [{ wait: false }, "true", "started"],
-  [{ start: false }, "false", "created"],
-])("with %j and FLOTILLA_WAIT=%s, waits until the containers are %s", (options, setting, goal) => {
-  expect(goalOf(withWaitSetting(options, { FLOTILLA_WAIT: setting }))).toBe(goal);
+  [{}, undefined, undefined],
+  [{ detach: true }, "", undefined],
+  [{ wait: false }, undefined, false],
+  [{}, "false", false],
+  [{}, "0", false],
+  [{ wait: true }, "false", true],
+  [{ wait: false }, "true", false],
+])("with %j and FLOTILLA_WAIT=%s, sets wait to %s", (options, setting, wait) => {
+  expect(withWaitSetting(options, { FLOTILLA_WAIT: setting }).wait).toBe(wait);
 });
 
 it("refuses a setting that it does not understand", () => {
@@ -37,8 +35,8 @@ describe("the hint", () => {
   /** Returns the hints of an `up` whose database has each of these statuses for six seconds. */
   function hintsFor(statuses, { options = {}, condition = "started" } = {}) {
     const lines = [];
-    const services = [{ dependencies: [{ service: "db", state: condition }] }];
-    using hint = new WaitHint({ note: (line) => lines.push(line) }, services, options);
+    const needed = condition === "started" ? [] : ["db"];
+    using hint = new WaitHint({ note: (line) => lines.push(line) }, needed, options);
     for (const status of statuses) {
       hint.observe({ phase: "running", containers: [{ service: "db", status }] });
       vi.advanceTimersByTime(6_000);

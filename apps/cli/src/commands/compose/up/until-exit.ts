@@ -1,4 +1,4 @@
-import type { Selection } from "@flotilla/deploy/internal";
+import type { LoadedProject } from "@flotilla/deploy";
 import { CliError, Exit } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
@@ -17,18 +17,22 @@ import type { UpOptions } from "../../../projects/up/options.js";
 import { logs } from "../logs.js";
 import { requestStop } from "../stop.js";
 
-/**
- * Runs `deploy`, waits until a container exits, stops the others and prints their output. Exits with the
- * code of that container, or of the one that `--exit-code-from` names.
- */
-export async function untilExit(
-  invocation: Invocation,
-  { project, selected, names }: Selection,
+/** The services of an `up` in the foreground. */
+export interface Watch {
+  readonly started: readonly string[];
+  /** Those whose exit ends the command. */
+  readonly watched: readonly string[];
+  /** The time before their start, from `performance.now()`. */
+  readonly beganMs: number;
+}
+
+/** Chooses the services to watch. Throws if `--exit-code-from` names one that would not run. */
+export function watchOf(
+  { project, selected }: LoadedProject,
+  names: readonly string[],
   options: UpOptions,
-  deploy: (watched: readonly string[]) => Promise<void>,
-): Promise<void> {
-  const { api, output } = invocation.context;
-  const { exitCodeFrom: source, timeout } = options;
+): Watch {
+  const { exitCodeFrom: source } = options;
   const started = options.deps || names.length === 0 ? [...selected] : names;
   if (source !== undefined) checkSource(source, started, project);
 
@@ -39,16 +43,27 @@ export async function untilExit(
     ),
   );
   const watched = started.filter((name) => name === source || !awaited.includes(name));
-  const began = performance.now();
-  await deploy(watched);
-  if (options.dryRun) return;
+  return { started, watched, beganMs: performance.now() };
+}
+
+/**
+ * Waits until a container exits, stops the others and prints their output. Exits with the code of that
+ * container, or of the one that `--exit-code-from` names.
+ */
+export async function untilExit(
+  invocation: Invocation,
+  { started, watched, beganMs }: Watch,
+  options: UpOptions,
+): Promise<void> {
+  const { api, output } = invocation.context;
+  const { exitCodeFrom: source, timeout } = options;
   const first = await firstExit(invocation, watched, options);
   await output.say(
     `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,
   );
   const stopOptions = timeout === undefined ? {} : { timeout };
   const undone = await requestStop(invocation, started, stopOptions);
-  const since = `${Math.ceil((performance.now() - began) / 1_000)}s`;
+  const since = `${Math.ceil((performance.now() - beganMs) / 1_000)}s`;
   if (!output.isData) await logs(invocation, started, { tail: "all", since, logPrefix: true });
   let { code } = first;
   if (source !== undefined && source !== first.container.service) {
@@ -68,7 +83,7 @@ export async function untilExit(
 function checkSource(
   source: string,
   started: readonly string[],
-  project: Selection["project"],
+  project: LoadedProject["project"],
 ): void {
   if (!started.includes(source)) {
     throw new CliError(`--exit-code-from: ${source} is not among the services that are started`, {

@@ -1,8 +1,7 @@
 import type { DeploymentInfo } from "@flotilla/client";
 import { isActiveDeployment } from "@flotilla/client/internal";
-import type { ConvertedService } from "@flotilla/compose/convert";
-import { goalOf, type UpSettings } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
+import { foregroundOption, type UpOptions } from "../../../projects/up/options.js";
 
 /** A wait counts as long after this time, in milliseconds. */
 const LONG_MS = 10_000;
@@ -15,18 +14,13 @@ export class WaitHint implements Disposable {
   #isWanted: boolean;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(
-    { note }: Pick<Context, "note">,
-    services: readonly Pick<ConvertedService, "dependencies">[],
-    options: UpSettings,
-  ) {
-    const needed = services
-      .flatMap(({ dependencies }) => dependencies)
-      .filter(({ state }) => state !== "started");
+  constructor({ note }: Pick<Context, "note">, needed: readonly string[], options: UpOptions) {
+    const { wait, start, awaited } = options;
     this.#note = note;
-    this.#needed = new Set(needed.map(({ service }) => service));
+    this.#needed = new Set(needed);
+    const awaitsAll = start !== false && !awaited && foregroundOption(options) === undefined;
     // A user who has asked to wait knows the choice.
-    this.#isWanted = options.wait === undefined && goalOf(options) === "ready";
+    this.#isWanted = wait === undefined && awaitsAll;
   }
 
   /** Takes the deployment's next state. */

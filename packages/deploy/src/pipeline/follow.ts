@@ -8,7 +8,7 @@ import { requireDone } from "./require-done.js";
 export interface FollowedDeployment {
   readonly deployment: Pick<DeploymentInfo, "project" | "id"> & Partial<DeploymentInfo>;
   /** Absent if another client has submitted the deployment. */
-  readonly plan?: DeploymentPlan;
+  readonly plan?: DeploymentPlan | undefined;
 }
 
 /**
@@ -24,8 +24,8 @@ export async function followToEnd(
   return deployment;
 }
 
-/** Like {@link followToEnd}, for a caller that has more to do before it calls `requireDone`. */
-export async function followTasks(
+/** Resolves with the last state of a deployment that is done, and rejects for any other. */
+async function followTasks(
   context: DeployContext,
   { deployment, plan }: FollowedDeployment,
 ): Promise<DeploymentInfo> {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hiddenVariableRows } from "./hidden-variables.js";
+import { hiddenVariableRows } from "./hidden-rows.js";
 
 it("names a site's hidden variables, and the services that lack the grant", () => {
   const sites = [{ service: "web", names: ["HSTS", "CUSTOM"] }];

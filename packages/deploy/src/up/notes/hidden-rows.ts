@@ -1,5 +1,5 @@
-import type { HiddenVariables } from "@flotilla/deploy/internal";
-import { printable } from "../../output/printable.js";
+import { printable } from "@flotilla/internal";
+import type { HiddenVariables } from "../hidden-variables.js";
 
 /** Returns a row of the plan for each site whose variables are hidden from a user of Docker's socket. */
 export function hiddenVariableRows({ sites, readers }: HiddenVariables): string[][] {

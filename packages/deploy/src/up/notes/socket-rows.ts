@@ -1,7 +1,8 @@
 import type { DockerSocketUser } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../command-context.js";
+import type { DeployContext } from "../../context.js";
+import type { DeployWarning } from "../../events.js";
 
 const SWITCH = "flotilla docker socket --use flotilla switches the cluster to Flotilla's";
 
@@ -26,18 +27,24 @@ export function accessText(user: DockerSocketUser): string {
 }
 
 /** A proxy or a log viewer that gets the machine's Docker by default starts, but finds nothing. */
-function blindWarnings({ service, unit, access, isExplicit, hostOn }: DockerSocketUser): string[] {
+function blindWarnings({
+  service,
+  unit,
+  access,
+  isExplicit,
+  hostOn,
+}: DockerSocketUser): DeployWarning[] {
   if (isExplicit || (access !== "host" && hostOn === undefined)) return [];
   const where = hostOn ? ` on ${hostOn.join(", ")}` : "";
-  return [
-    `warning: ${service ?? unit} will see no container of Flotilla${where}, because it gets the socket of the machine's Docker`,
-    "  hint: run flotilla docker socket --use flotilla, or set x-flotilla.docker-api: host to keep this",
-  ];
+  const message = `${service ?? unit} will see no container of Flotilla${where}, because it gets the socket of the machine's Docker`;
+  const hint =
+    "run flotilla docker socket --use flotilla, or set x-flotilla.docker-api: host to keep this";
+  return [{ code: "docker-socket", message: harmless(message), hint }];
 }
 
 /** Returns a row of the plan for each service that mounts Docker's socket, and warns of a blind one. */
 export async function socketRows(
-  { api, warn }: Context,
+  { api, warn }: Pick<DeployContext, "api" | "warn">,
   services: readonly Pick<ConvertedService, "unit" | "content" | "facts">[],
   isCopy: boolean,
 ): Promise<string[][]> {
@@ -45,6 +52,6 @@ export async function socketRows(
   if (mounting.length === 0) return [];
   const units = mounting.map(({ unit: name, content }) => ({ name, content }));
   const users = await api.dockerSocket.plan({ units, isCopy });
-  for (const line of users.flatMap(blindWarnings)) warn(harmless(line));
+  for (const warning of users.flatMap(blindWarnings)) warn(warning);
   return users.map((user) => ["socket", user.service ?? user.unit, accessText(user)]);
 }

@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
 import type { DeployContext } from "../context.js";
 import { namedServices } from "./reservation.js";
@@ -8,14 +7,13 @@ const REPORT_MS = 5_000;
 
 /** An `up` that has failed before it became a deployment. */
 export interface FailedUp {
-  /** Finds the project's name. If the files do not even give one, `rollback` fails on them too. */
-  readonly findProject: () => string | Promise<string>;
+  readonly project: string;
   /** The services that it names. */
   readonly services: readonly string[];
   /** The source that `--from` names. */
   readonly from?: string | undefined;
   readonly error: unknown;
-  readonly id?: string;
+  readonly id: string;
 }
 
 /**
@@ -24,13 +22,12 @@ export interface FailedUp {
  */
 export async function reportFailure(
   context: Pick<DeployContext, "api" | "callerSignal">,
-  { findProject, services, from, error, id = randomUUID() }: FailedUp,
+  { project, id, services, from, error }: FailedUp,
 ): Promise<void> {
   // The name of a copy is reserved even if the user has interrupted the command.
   const callerSignal = from === undefined ? context.callerSignal : undefined;
   if (callerSignal?.aborted || (ClientError.is(error) && error.code === "unreachable")) return;
   try {
-    const project = await findProject();
     const timeout = AbortSignal.timeout(REPORT_MS);
     const signal = callerSignal ? AbortSignal.any([callerSignal, timeout]) : timeout;
     const body = {

@@ -1,6 +1,6 @@
 import type { ImageInfo, MachineInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { digestOf } from "@flotilla/deploy/internal";
+import { digestOf } from "../../images/plan-images.js";
 
 /** Returns a row of the plan for each service whose image cannot run on some machine's processor. */
 export function platformRows(
