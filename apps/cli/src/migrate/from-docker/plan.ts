@@ -7,7 +7,7 @@ import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf, projectOf } from "../docker/labels.js";
-import type { DockerContainer, DockerNetwork } from "../docker/types.js";
+import type { DockerContainer, DockerNetwork, DockerVolume } from "../docker/types.js";
 import { guardRows } from "../guard/rows.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
@@ -16,7 +16,12 @@ import { refuseCompanions, withCompanions, withoutIdle } from "../plan/groups.js
 import { rerunRefusals } from "../plan/host-jobs/index.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
-import { isRestricted, planNetworks, type SavedNetwork } from "../plan/networks.js";
+import {
+  isRestricted,
+  type NetworkFacts,
+  planNetworks,
+  type SavedNetwork,
+} from "../plan/networks.js";
 import { bridgeLimits } from "../plan/port-addresses.js";
 import {
   type Plan,
@@ -49,120 +54,174 @@ export interface ArrivalPlan extends Plan {
   readonly containers: readonly DockerContainer[];
 }
 
+/** Docker's state, and what earlier moves have taken over. */
+interface Survey {
+  readonly containers: readonly DockerContainer[];
+  /** The projects that have moved already. */
+  readonly moved: readonly string[];
+  readonly inventory: Inventory;
+  readonly dockerVolumes: readonly DockerVolume[];
+  readonly arrivedVolumes: readonly string[];
+  readonly facts: NetworkFacts;
+}
+
+/** The projects that could be loaded, with their data and images, and all that speaks against a move. */
+interface Examination {
+  readonly candidates: readonly Candidate[];
+  readonly volumes: readonly VolumeMove[];
+  readonly images: readonly ImageMove[];
+  readonly findings: readonly Row[];
+}
+
 /** Plans the move of the named projects, or of all, without those in `except`. It changes nothing. */
 export async function planArrival(
   session: Session,
   names: readonly string[],
   except: readonly string[] = [],
 ): Promise<ArrivalPlan> {
-  const { api, docker } = session;
   const wanted = await adoptNamed(session, names);
+  const survey = await takeSurvey(session);
+  const { inventory, moved, dockerVolumes } = survey;
+  const selected = selectProjects({ names: wanted, except }, inventory, moved, dockerVolumes);
+  const selection = withCompanions(selected, inventory.ties, except);
+
+  const examined = await examineTogether(session, survey, selection.projects);
+  const findings = [...selection.rows, ...examined.findings];
+  findings.push(...tiedRefusals(survey, selection.projects, except, findings));
+
+  // Place the remaining projects together. A refusal can again keep their companions in Docker.
+  const remaining = examined.candidates.filter((one) => !refusedIn(findings).has(one.moved.name));
+  findings.push(...(await placementRefusals(session, remaining, survey.facts)));
+  findings.push(...tiedRefusals(survey, selection.projects, except, findings));
+
+  const plan = await planUnrefused(session, survey, { ...examined, findings });
+  return { ...plan, rows: await allRows(session, survey, plan) };
+}
+
+async function takeSurvey(session: Session): Promise<Survey> {
+  const { api, docker } = session;
   const containers = await docker.containers();
   const moved = await movedProjects(session, containers);
   const inventory = takeInventory(containers, moved);
-  const dockerVolumes = await docker.volumes();
-  const selected = selectProjects({ names: wanted, except }, inventory, moved, dockerVolumes);
-  const selection = withCompanions(selected, inventory.ties, except);
   const arrived = arrivedWith(session.journal.state, moved);
-
-  // Examine each project, and then the resources that they share.
-  const examined = await examineAll(session, selection.projects, inventory);
-  const pairs = examined.candidates.flatMap((candidate) => candidate.pairs);
-  const projectsOf = (some: readonly Candidate[]): Project[] =>
-    some.map(({ read }) => read.project);
+  const dockerVolumes = await docker.volumes();
   const facts = {
     networks: await docker.networks(),
     containers: inventory.all,
     cluster: await api.network(),
     moved: arrived.networks,
   };
-  const data = await planVolumes(
-    session,
-    "from-docker",
-    pairs,
-    examined.candidates.map((candidate) => candidate.moved),
-    arrived.volumes,
-  );
+  return { containers, moved, inventory, dockerVolumes, arrivedVolumes: arrived.volumes, facts };
+}
+
+/** Examines each project, and then the resources that they share. */
+async function examineTogether(
+  session: Session,
+  { inventory, arrivedVolumes, facts }: Survey,
+  names: readonly string[],
+): Promise<Examination> {
+  const { candidates, rows } = await examineAll(session, names, inventory);
+  const pairs = candidates.flatMap((candidate) => candidate.pairs);
+  const projects = candidates.map(({ moved }) => moved);
+  const data = await planVolumes(session, "from-docker", pairs, projects, arrivedVolumes);
   const software = await planImages(session, pairs);
-  const adopted = pairs.filter(({ container }) => docker.adopted.has(container.Id));
+  const adopted = pairs.filter(({ container }) => session.docker.adopted.has(container.Id));
   const findings = [
-    ...selection.rows,
-    ...examined.rows,
+    ...rows,
     ...(await rerunRefusals(adopted)),
-    ...planNetworks(projectsOf(examined.candidates), facts).rows,
+    ...planNetworks(projectsOf(candidates), facts).rows,
     ...[...data.remarks, ...software.remarks].map(rowOfRemark),
   ];
-  const refuseTied = (): void => {
-    const staying = new Set([...refusedIn(findings), ...except]);
-    const idle = [...staying].filter((name) =>
-      inventory.projects.get(name)?.every(({ State }) => !State.Running),
-    );
-    const restricted = facts.networks.filter(isRestricted).map(({ Name }) => Name);
-    const ties = withoutIdle(inventory.ties, idle, restricted);
-    findings.push(...refuseCompanions(selection.projects, staying, ties));
-  };
-  refuseTied();
+  return { candidates, volumes: data.volumes, images: software.images, findings };
+}
 
-  // Place the remaining projects together.
-  const remaining = examined.candidates.filter(({ moved }) => !refusedIn(findings).has(moved.name));
-  findings.push(...(await placementRefusals(session, remaining, facts)));
-  refuseTied();
+/** Refuses the projects that are tied to one which stays in Docker. */
+function tiedRefusals(
+  { inventory, facts }: Survey,
+  projects: readonly string[],
+  except: readonly string[],
+  findings: readonly Row[],
+): Row[] {
+  const staying = new Set([...refusedIn(findings), ...except]);
+  const idle = [...staying].filter((name) =>
+    inventory.projects.get(name)?.every(({ State }) => !State.Running),
+  );
+  const restricted = facts.networks.filter(isRestricted).map(({ Name }) => Name);
+  const ties = withoutIdle(inventory.ties, idle, restricted);
+  return refuseCompanions(projects, staying, ties);
+}
 
-  // Keep the projects that nothing has refused.
-  const refused = refusedIn(findings);
+/** Plans the move of the projects that nothing has refused. Its rows are only the findings. */
+async function planUnrefused(
+  session: Session,
+  { containers, inventory, facts }: Survey,
+  examined: Examination,
+): Promise<ArrivalPlan> {
+  const refused = refusedIn(examined.findings);
   const candidates = examined.candidates.filter(({ moved }) => !refused.has(moved.name));
-  const volumes = data.volumes.filter(({ project }) => !refused.has(project));
-  const images = software.images.filter(({ project }) => !refused.has(project));
+  const volumes = examined.volumes.filter(({ project }) => !refused.has(project));
+  const images = examined.images.filter(({ project }) => !refused.has(project));
   const { networks, standIns } = planNetworks(projectsOf(candidates), facts);
-  const space = await planSpace(session, "from-docker", volumes, images);
 
+  const findings = [...examined.findings];
   const identities = new Map<string, Identities>();
-  for (const { read, pairs: own } of candidates) {
-    const planned = planIdentities(read.project, own, { networks });
+  for (const { read, pairs } of candidates) {
+    const planned = planIdentities(read.project, pairs, { networks });
     identities.set(read.project.name, planned.identities);
     findings.push(...planned.rows);
   }
   if (candidates.length > 0) findings.push(identityNote(networks));
 
-  const { managers } = inventory;
-  const rows = [
-    ...inventory.rows,
-    ...findings.filter(({ action, subject }) => action === "refuse" || !refused.has(subject)),
-  ];
-  for (const name of moved)
-    rows.push({ action: "stay", subject: name, text: "it has already moved to Flotilla" });
-  for (const candidate of candidates) rows.push(...(await describe(docker, candidate, volumes)));
-  if (candidates.length > 0) rows.push(...managers.map(managerRow), spaceRow(space));
-
-  if (candidates.length > 0) {
-    const settings = await readDaemonSettings(docker.socket, session.info);
-    rows.push(...daemonRows(settings, session.info, inventory.all, bridgeLimits(facts.networks)));
-  }
-
-  const projects = candidates.map(({ moved }) => moved.name);
-  const arriving = candidates.map(({ moved }) => moved);
-  if (arriving.length > 0) rows.push(...(await guardRows(session, arriving, networks, containers)));
-  const moving = {
-    projects,
-    containers: candidates.flatMap((candidate) => candidate.pairs.map((pair) => pair.container)),
-    volumes,
-    networks: [...networks.map(({ network }) => network), ...standIns].map(({ Name }) => Name),
-  };
-  const holdings = { inventory, volumes: dockerVolumes, networks: facts.networks, moved, moving };
-  rows.push(...stayingRows(holdings, rows));
   return {
-    projects,
-    rows,
-    space,
+    projects: candidates.map(({ moved }) => moved.name),
+    rows: findings.filter(({ action, subject }) => action === "refuse" || !refused.has(subject)),
+    space: await planSpace(session, "from-docker", volumes, images),
     candidates,
     networks,
     standIns,
     identities,
     volumes,
     images,
-    managers,
+    managers: inventory.managers,
     containers,
   };
+}
+
+/** Returns the rows to print: the plan's findings, what moves, and what stays in Docker. */
+async function allRows(session: Session, survey: Survey, plan: ArrivalPlan): Promise<Row[]> {
+  const { docker, info } = session;
+  const { inventory, moved, facts } = survey;
+  const { projects, candidates, volumes, networks, standIns } = plan;
+
+  const rows = [...inventory.rows, ...plan.rows];
+  for (const name of moved) {
+    rows.push({ action: "stay", subject: name, text: "it has already moved to Flotilla" });
+  }
+  for (const candidate of candidates) rows.push(...(await describe(docker, candidate, volumes)));
+  if (candidates.length > 0) {
+    const settings = await readDaemonSettings(docker.socket, info);
+    const arriving = candidates.map((candidate) => candidate.moved);
+    rows.push(
+      ...plan.managers.map(managerRow),
+      spaceRow(plan.space),
+      ...daemonRows(settings, info, inventory.all, bridgeLimits(facts.networks)),
+      ...(await guardRows(session, arriving, networks, plan.containers)),
+    );
+  }
+
+  const moving = {
+    projects,
+    containers: candidates.flatMap(({ pairs }) => pairs.map((pair) => pair.container)),
+    volumes,
+    networks: [...networks.map(({ network }) => network), ...standIns].map(({ Name }) => Name),
+  };
+  const { dockerVolumes } = survey;
+  const holdings = { inventory, volumes: dockerVolumes, networks: facts.networks, moved, moving };
+  return [...rows, ...stayingRows(holdings, rows)];
+}
+
+function projectsOf(candidates: readonly Candidate[]): Project[] {
+  return candidates.map(({ read }) => read.project);
 }
 
 /** Returns the networks and the names of the volumes that Flotilla has taken over with these projects. */
