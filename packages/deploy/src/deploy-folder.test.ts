@@ -1,4 +1,4 @@
-// The parts of the contract that need no cluster. apps/harness/test/packages/deploy.full.test.ts has the others.
+// The parts of the contract that need no cluster. apps/harness/test/folders/folder.cluster.test.ts has the others.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";

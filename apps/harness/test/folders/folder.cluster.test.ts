@@ -1,5 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { deployFolder, followDeployment, submitRequest } from "@flotilla/deploy";
 import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { OneMember } from "../units/one-member.js";
@@ -54,6 +55,31 @@ ExecStart=/bin/sh -c 'echo $WORD >>${log}; exec sleep 1000'
 
   await ok("destroy", folder);
   expect(await one.member.api.units()).toEqual([]);
+});
+
+it("lets a program deploy a folder, and keeps that release in a rollback after a typo", async () => {
+  const { api } = one.member;
+  const log = pathOf("program.log");
+  const directory = writeFolder(pathOf("program"), {
+    "greeter.service": `[Service]\nExecStart=/bin/sh -c 'echo first >>${log}; exec sleep 1000'\n`,
+  });
+  const deploy = () => deployFolder(api, { directory, healthyMs: 0 });
+  await deploy();
+  edit(`${directory}greeter.service`, "first", "second");
+  expect(await deploy()).toMatchObject({
+    plan: { services: [{ unit: "greeter.service", action: "update" }] },
+    deployment: { phase: "done" },
+  });
+  await waitFor("the edit", () => linesOf(log).includes("second"));
+
+  edit(`${directory}greeter.service`, "ExecStart", "ExecStrat");
+  await expect(deploy()).rejects.toMatchObject({ code: "bad-unit" });
+  const request = { action: "rollback" };
+  await followDeployment(
+    api,
+    (await submitRequest(api, { project: "program", request })).deployment,
+  );
+  expect((await api.unit("greeter.service")).content).toContain("second");
 });
 
 it("runs the handler of a timed job that fails", async () => {

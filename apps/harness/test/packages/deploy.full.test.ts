@@ -117,6 +117,7 @@ describe.runIf(canRunNetworkCluster)("@flotilla/deploy", { timeout: 600_000 }, (
     const steps = events.filter(({ type }) => type !== "warning" && type !== "notices");
     expect([...new Set(steps.map(({ type }) => type))]).toEqual([
       "planned",
+      "replanned",
       "submitted",
       "progress",
     ]);
