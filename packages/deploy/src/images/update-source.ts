@@ -30,7 +30,6 @@ export interface UpdateProposal extends Proposal {
 export function updateSource(choices: UpdateChoices): Source<UpdateProposal> {
   return {
     kind: "release",
-    services: choices.services,
     project: () => choices.project,
     plan: (context) => propose(context, choices),
   };
@@ -66,7 +65,6 @@ async function propose(context: PlanContext, choices: UpdateChoices): Promise<Up
     request,
     consequences: plan.consequences,
     upload: {
-      reservation: { services },
       async send(reserved) {
         for (const [reference, digest] of newer) await pull(reserved, reference, digest);
       },

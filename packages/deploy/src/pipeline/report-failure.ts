@@ -1,6 +1,5 @@
 import { ClientError } from "@flotilla/client";
 import type { DeployContext } from "../context.js";
-import { namedServices } from "./reservation.js";
 
 /** The user waits for the error of the `up` meanwhile. */
 const REPORT_MS = 5_000;
@@ -8,8 +7,6 @@ const REPORT_MS = 5_000;
 /** An `up` that has failed before it became a deployment. */
 export interface FailedUp {
   readonly project: string;
-  /** The services that it names. */
-  readonly services: readonly string[];
   /** The source that `--from` names. */
   readonly from?: string | undefined;
   readonly error: unknown;
@@ -22,7 +19,7 @@ export interface FailedUp {
  */
 export async function reportFailure(
   context: Pick<DeployContext, "api" | "callerSignal">,
-  { project, id, services, from, error }: FailedUp,
+  { project, id, from, error }: FailedUp,
 ): Promise<void> {
   // The name of a copy is reserved even if the user has interrupted the command.
   const callerSignal = from === undefined ? context.callerSignal : undefined;
@@ -30,11 +27,7 @@ export async function reportFailure(
   try {
     const timeout = AbortSignal.timeout(REPORT_MS);
     const signal = callerSignal ? AbortSignal.any([callerSignal, timeout]) : timeout;
-    const body = {
-      failed: true,
-      ...namedServices(services),
-      ...(from !== undefined && { copy: { from } }),
-    };
+    const body = { failed: true, ...(from !== undefined && { copy: { from } }) };
     await context.api.deployments.prepare(project, id, body, { signal });
   } catch {
     // The project is new or has another deployment.

@@ -16,22 +16,16 @@ export interface Reservation extends AsyncDisposable {
   handOver(): void;
 }
 
-/** Returns the `services` of a preparation. A command that names none stands for the whole project. */
-export function namedServices(services: readonly string[] = []): Pick<PostPreparation, "services"> {
-  return services.length > 0 ? { services } : {};
-}
-
 /** Reserves a project. Rejects with `deployment-in-progress` unless `after` is its newest deployment. */
 export async function reserve(
   { api, signal }: Pick<DeployContext, "api" | "signal">,
   project: string,
   id: string,
-  { services, ...rest }: Pick<PostPreparation, "after" | "folder" | "copy" | "services">,
+  body: Pick<PostPreparation, "after" | "folder" | "copy">,
 ): Promise<Reservation> {
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
   try {
-    const body = { ...rest, ...namedServices(services) };
     await api.deployments.prepare(project, id, body, callOptions({ signal }));
   } catch (error) {
     // The cluster may have received the request.

@@ -79,9 +79,8 @@ async function submitInTurn<Proposed extends Proposal>(
     } catch (error) {
       // The cluster knows the end of a deployment that has used its ticket.
       if (source.kind === "release" && !ticket.isUsed) {
-        const { services = [] } = source;
         const from = source.copyOf?.();
-        await reportFailure(context, { project, id: ticket.id, services, from, error });
+        await reportFailure(context, { project, id: ticket.id, from, error });
       }
       throw error;
     }

@@ -17,8 +17,6 @@ export interface Source<Proposed extends Proposal = Proposal> {
    * recorded even if nothing was submitted. The cluster itself plans and records an `operation`.
    */
   readonly kind: "release" | "operation";
-  /** The services that the caller names. Default: the whole project. */
-  readonly services?: readonly string[] | undefined;
   /** Returns the project's name. It rejects only if there is none: other faults are for `plan` to throw. */
   project(): string | Promise<string>;
   /** Returns the project that this one is meant to be a copy of, as far as that is known. */
@@ -54,7 +52,7 @@ export interface Proposal {
 
 /** The things that only the client has. They are sent while the project is reserved. */
 export interface Upload {
-  readonly reservation?: Pick<PostPreparation, "copy" | "folder" | "services">;
+  readonly reservation?: Pick<PostPreparation, "copy" | "folder">;
   /** Sends images and files. The context's signal also aborts if the reservation is lost. */
   send(context: UpContext & { readonly signal: AbortSignal }, deploymentId: string): Promise<void>;
   /** Sends what depends on the submitted plan. The deployment does not start until then. */

@@ -35,7 +35,6 @@ export function composeSource(options: DeployOptions): Source<ComposeProposal> {
 
   return {
     kind: "release",
-    services,
     async project() {
       try {
         return (await selection).project.name;

@@ -21,19 +21,18 @@ export function uploadOf(
   if (!needsPreparation(plan) && stored.keepsAll(files)) return undefined;
 
   const { copy } = request;
-  const changing = changingServices(plan);
   // The submitted plan chooses the machine of each new volume.
   const fill = (submitted: SubmittedDeployment): Promise<void> =>
     data.createVolumes(plan.binds, submitted.plan.homes);
   return {
-    reservation: { services: changing, ...(copy && { copy }) },
+    reservation: copy ? { copy } : {},
     async send(context, deployment) {
       const { signal } = context;
       if (plan.images.length > 0) {
         const options = { ...settings, project: plan.project, deployment };
         await fetchImages(context, plan.images, services, options);
         await abortable(
-          data.warnOfFailovers(services, changing, () => true),
+          data.warnOfFailovers(services, changingServices(plan), () => true),
           signal,
         );
       }

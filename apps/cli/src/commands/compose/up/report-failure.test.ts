@@ -10,7 +10,7 @@ import { up } from "./index.js";
 const VALID = "services: { web: { image: localhost/app } }";
 
 /** Runs an `up` whose first read of the cluster fails. Returns its error and its reports. */
-async function failedUp(text: string, code: string, options = {}, names = []) {
+async function failedUp(text: string, code: string, options = {}) {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-up-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "compose.yaml");
@@ -33,9 +33,7 @@ async function failedUp(text: string, code: string, options = {}, names = []) {
   });
   const environment = { COMPOSE_FILE: file, COMPOSE_PROJECT_NAME: "shop" };
   const invocation = { context, command: new Command(), environment };
-  const { message } = await up(invocation, names, { deps: true, ...options }).catch(
-    (error) => error,
-  );
+  const { message } = await up(invocation, [], { deps: true, ...options }).catch((error) => error);
   return { message, reports };
 }
 
@@ -54,7 +52,8 @@ it("reports no dry run, and does not try an unreachable cluster again", async ()
   expect(await failedUp(VALID, "unreachable")).toEqual(silent);
 });
 
-it("names the services", async () => {
-  const { reports } = await failedUp(VALID, "not-allowed", {}, ["web"]);
-  expect(reports).toEqual([["shop", { failed: true, services: ["web"] }]]);
+it("reports a faulty option, and prefers its error to that of the files", async () => {
+  const { message, reports } = await failedUp("services: [", "not-allowed", { scale: ["web=x"] });
+  expect(reports).toEqual([["shop", { failed: true }]]);
+  expect(message).toContain("--scale");
 });
