@@ -45,7 +45,7 @@ export const RUN_SITUATIONS: Record<string, Scenario> = {
     [
       edit("db", { setting: 2 }),
       succeed(`compose run ${TASK} web`),
-      succeed("compose up --dry-run"),
+      succeed("compose up"),
     ],
   ),
   "a service with restart: no is drained, and then loses its machine": situation(

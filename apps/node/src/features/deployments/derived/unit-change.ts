@@ -98,10 +98,11 @@ function put(
 ): UnattendedUp | undefined {
   const { group, unchanged } = stored;
   const isReplica = unit !== group.name && unit !== unchanged.timer?.unit;
+  const addsReplica = isReplica && !view.units.has(unit);
+  // Even the same text is an edit of an existing unit, because its references are pinned again.
   const isEdit =
     content !== undefined &&
-    (!isReplica || submittedText(content) !== submittedText(group.content));
-  const addsReplica = isReplica && !view.units.has(unit);
+    (!addsReplica || submittedText(content) !== submittedText(group.content));
   if (!isEdit && (!addsReplica || group.isAutoscaled)) return undefined;
 
   const isTemplate = parseUnitName(unit).isTemplate;
