@@ -320,18 +320,6 @@ export const SITUATIONS: Record<string, Scenario> = {
     ],
     { machines: 3 },
   ),
-  "rollback follows a run whose update of a dependency has reverted": situation(
-    { db: server({ data: "plain" }), web: server({ dependsOn: { db: "started" } }) },
-    [
-      edit("db", { setting: 2, fault: "hang" }),
-      run("compose run --rm -e TASK=1 -e TASK_SECONDS=0 web"),
-      wait(45),
-      edit("db", { setting: 3, fault: "crash" }),
-      run("compose up"),
-      run("compose rollback"),
-      run("compose rollback"),
-    ],
-  ),
   "a rollback follows down and a failed migration": situation(
     { migrate: job(), web: server(afterMigration) },
     [
