@@ -42,11 +42,7 @@ const TASK = "--rm -e TASK=1 -e TASK_SECONDS=0";
 export const RUN_SITUATIONS: Record<string, Scenario> = {
   "a one-off container comes from files with an edited dependency": situation(
     { db: server({ data: "plain" }), web: server({ dependsOn: { db: "healthy" } }) },
-    [
-      edit("db", { setting: 2 }),
-      succeed(`compose run ${TASK} web`),
-      succeed("compose up"),
-    ],
+    [edit("db", { setting: 2 }), succeed(`compose run ${TASK} web`), succeed("compose up")],
   ),
   "a service with restart: no is drained, and then loses its machine": situation(
     services,

@@ -9,7 +9,7 @@ it.each([
   ["watch web --no-up", "up --build"],
   ["exec -d web ls", "run -d"],
   ["up --attach web", "logs -f"],
-  ["stop --dry-run", "up, create, update, down and rollback"],
+  ["stop --dry-run", "up, create, scale, update, down and rollback"],
 ])("names the alternative to compose %s", async (words, hint) => {
   const parsed = createProgram({}).parseAsync(["compose", ...words.split(" ")], { from: "user" });
   await expect(parsed).rejects.toMatchObject({ exitCode: 2, hint: expect.stringContaining(hint) });
