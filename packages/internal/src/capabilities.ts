@@ -28,6 +28,8 @@ export const CAPABILITIES = {
   "container-hooks": "units",
   /** Runs containers. */
   containers: "units",
+  /** As a manager, scales, promotes and runs one-off containers from a project's deployed revision. */
+  "deployed-revisions": "nothing",
   /** Runs its containers in a Docker Engine. */
   "docker-engine": "nothing",
   /** As a manager, accepts `forceRevert`. Without it, a manager always reverts. */

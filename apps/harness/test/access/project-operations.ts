@@ -196,6 +196,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   }),
   "GET /units/:name/archive": web({ query: "path=/data/note", shows: "note" }),
   "POST /units/:name/input": web({ body: {} }),
+  "POST /units/:name/reattach": web({ body: { received: 0 }, fails: "not-found" }),
   "POST /units/:name/port": web({ query: "port=80", fails: "bad-request" }),
   "POST /units/:name/signal": web({ body: { signal: "SIGCONT" } }),
   "PUT /units/:name/stop-timeout": web({ body: { timeoutMs: 1_000 } }),
@@ -259,6 +260,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "POST /deployments/:name/images": project({ body: {}, shows: "skipped" }),
   "POST /deployments/:name/homes": project({ body: { services: [] } }),
   "POST /deployments/:name/machines": project({ body: { services: [] } }),
+  "POST /deployments/:name/one-off": project({ body: { service: "web" }, shows: "One-off" }),
   "POST /deployments/:name/pin": (p) => ({
     name: p,
     body: { unit: `${p}-web@.service`, content: webOf(p) },

@@ -1,5 +1,6 @@
 // The services that a one-off container needs. A deployed one is at most started, and never changed.
 
+import { managerWithout } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import { dependencyOrder } from "@flotilla/compose/internal";
 import { deployedServices, type ImageOptions, isInOthersPod } from "@flotilla/deploy/internal";
@@ -38,7 +39,10 @@ export async function provideDependencies(
   const { context } = invocation;
   const needed = dependencyOrder(project).filter((name) => selected.has(name) && name !== service);
   if (needed.length === 0) return;
-  const deployed = deployedServices(await context.api.units(), project.name);
+  const [units, machines] = await Promise.all([context.api.units(), context.api.machines()]);
+  // During an update of the cluster, an `up` that recreates nothing starts the deployed ones too.
+  const canStart = managerWithout(machines, "deployed-revisions") === undefined;
+  const deployed = deployedServices(canStart ? units : [], project.name);
   const awaited = awaitedBy(project, selected);
 
   const kept = needed.filter((name) => deployed.has(name));

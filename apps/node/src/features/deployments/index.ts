@@ -246,7 +246,9 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       PROJECT_LEFTOVERS.contribute({ remove: (project) => sweep.beforeRemoval(project) }),
       PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, deployments)),
     ],
-    capabilities: context.member.isWorker ? [] : ["kept-settings", "forced-reverts"],
+    capabilities: context.member.isWorker
+      ? []
+      : ["kept-settings", "forced-reverts", "deployed-revisions"],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),
     }),

@@ -12,7 +12,7 @@ import { NodeError } from "../../../errors.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { podOf } from "../../../state/units/pods.js";
 import { groupOf } from "../../../state/units/project-of-file.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { isFromCompose, isFromFolder, parseUnit } from "../../../state/units/unit-models.js";
 import { submittedText } from "../plan/changed-keys.js";
 import { templateOf } from "../plan/names.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
@@ -41,6 +41,7 @@ export function changeAsUp(change: UnitChange, options: DerivedOptions): Project
   const given = "content" in change ? change.content : undefined;
   const content = storedFile(unit, options) ?? given;
   if (content === undefined || podOf(content) !== undefined) return undefined;
+  if (!isFromCompose(content) && !isFromFolder(content)) return undefined;
 
   // A project begins with its first deployment, which takes over the units that were started singly.
   const parsed = parseUnit(unit, content);
