@@ -44,6 +44,10 @@ export interface PutBackupSettings extends Acceptance {
   readonly verifySchedule?: string;
   /** Replaces all rules. Default: the last 5, and 7 daily, 4 weekly and 6 monthly backups. */
   readonly keep?: BackupRetention;
+  /** More data to leave out: an absolute path on any machine, a volume, or `VOLUME/PATH`. */
+  readonly exclude?: readonly string[];
+  /** The exclusions to remove. */
+  readonly include?: readonly string[];
 }
 
 /** The backup settings, without credentials. */
@@ -52,6 +56,8 @@ export interface BackupSettings {
   readonly schedule: string;
   readonly verifySchedule: string;
   readonly keep: BackupRetention;
+  /** The paths and volumes that are left out. */
+  readonly exclude?: readonly string[];
   /** The cluster is a trial restore, and does not write to the repository until it is resumed. */
   readonly paused: boolean;
   /** The cluster was restored. Until it is resumed, no backup expires and no verification is scheduled. */
@@ -92,6 +98,8 @@ export interface BackupItemStatus {
   readonly onSameMachine?: boolean;
   /** The size of the data in the last backup. */
   readonly bytes?: number;
+  /** Its present size. Only a change of the settings measures that, for data without a backup. */
+  readonly sizeBytes?: number;
   readonly nextBackupAt?: number;
   /** Why the last attempt failed. */
   readonly error?: string;

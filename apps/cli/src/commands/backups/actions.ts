@@ -26,6 +26,8 @@ interface ConfigureOptions extends RepositoryOptions, Quiet {
   readonly schedule?: string;
   readonly verifySchedule?: string;
   readonly keep?: string;
+  readonly exclude?: string[];
+  readonly include?: string[];
 }
 
 /** `flotilla backup configure`. */
@@ -35,11 +37,13 @@ export async function configure(
   options: ConfigureOptions,
   environment: Environment,
 ): Promise<void> {
-  const { schedule, verifySchedule } = options;
+  const { schedule, verifySchedule, exclude, include } = options;
   const settings = {
     ...(schedule !== undefined && { schedule }),
     ...(verifySchedule !== undefined && { verifySchedule }),
     ...(options.keep !== undefined && { keep: parseRetention(options.keep) }),
+    ...(exclude && { exclude }),
+    ...(include && { include }),
     repository: await readRepository(location, options, environment),
   };
   await requireKeptSettings(api, async () => (await api.backups.status()).settings !== undefined);

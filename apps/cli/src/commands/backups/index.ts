@@ -38,6 +38,8 @@ export function addBackups(program: Command, context: ContextOf, environment: En
       .option("--ssh-key <file>", "for sftp: a private key without a passphrase; empty removes it")
       .option("--known-hosts <file>", "for sftp: the server's host key; empty removes it")
       .option("--cacert <file>", "the CA of the repository's HTTPS server; empty removes it")
+      .option("--exclude <path>", "leave out an absolute path, a volume or VOLUME/PATH", collect)
+      .option("--include <path>", "take an earlier --exclude back", collect)
       .option("--schedule <calendar>", "when to back up, as for OnCalendar= (at first: daily)")
       .option(
         "--verify-schedule <calendar>",

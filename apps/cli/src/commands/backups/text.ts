@@ -26,7 +26,15 @@ function effectOf({ type, method, units, reason }: BackupItemStatus): string {
 
 function settingsText({ settings, items }: BackupStatus): string {
   if (settings === undefined) return "Backups are off. flotilla backup configure turns them on.\n";
-  const { repository, schedule, verifySchedule, keep, paused, expiryPaused } = settings;
+  const {
+    repository,
+    schedule,
+    verifySchedule,
+    keep,
+    exclude = [],
+    paused,
+    expiryPaused,
+  } = settings;
   const next = items[0]?.nextBackupAt;
   const when = paused
     ? "PAUSED in a trial restore; see flotilla backup resume"
@@ -41,6 +49,7 @@ function settingsText({ settings, items }: BackupStatus): string {
         .join(", "),
     ],
     ["Verify:", verifySchedule],
+    ...(exclude.length > 0 ? [["Exclude:", printable(exclude.join(", "))]] : []),
     ...(expiryPaused ? [["Expiry:", "PAUSED after a restore; see flotilla backup resume"]] : []),
   ]);
 }
@@ -48,16 +57,23 @@ function settingsText({ settings, items }: BackupStatus): string {
 /** Describes what each item will get. */
 export function planText(status: BackupStatus): string {
   const { items } = status;
-  const rows = items.map((item) => [printable(item.name), item.machineName || "-", effectOf(item)]);
+  const rows = items.map((item) => {
+    const { name, machineName, method, sizeBytes = item.bytes } = item;
+    const size = sizeBytes === undefined || method === "none" ? "-" : bytes(sizeBytes);
+    return [printable(name), machineName || "-", size, effectOf(item)];
+  });
   const stops = items.some(({ method, units }) => method === "stop" && units.length > 0);
   const notes = [
     ...(stops ? [ADVICE] : []),
     "Keep the password outside the cluster: nothing can be restored without it.",
     ...(items.some(({ lastBackupAt }) => lastBackupAt !== undefined)
       ? []
-      : ["flotilla backup run makes the first backup now."]),
+      : [
+          "flotilla backup configure --exclude PATH leaves data out.",
+          "flotilla backup run makes the first backup now.",
+        ]),
   ];
-  return `${settingsText(status)}\n${table([["DATA", "MACHINE", "BACKUP"], ...rows])}\n${notes.join("\n")}\n`;
+  return `${settingsText(status)}\n${table([["DATA", "MACHINE", "SIZE", "BACKUP"], ...rows])}\n${notes.join("\n")}\n`;
 }
 
 /** Describes the settings and the last backup of each item. */

@@ -41,6 +41,7 @@ import {
 import { ownerOfUnit } from "../projects/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
+import { EXCLUDED_BY_SETTINGS, excludedNames, exclusionOf } from "./exclusions.js";
 import { readOnlyPaths } from "./read-only-paths.js";
 import { withUploadCopies } from "./upload-copies.js";
 
@@ -66,7 +67,7 @@ export interface Item
   readonly before?: readonly BeforeCommand[];
   /** Replaces the cluster's schedule. */
   readonly schedule?: string;
-  /** The relative paths inside it that belong to other items. */
+  /** The relative paths inside it that belong to other items, or that the settings exclude. */
   readonly excluded?: readonly string[];
   /** The units that write at or inside it. */
   readonly writers: readonly string[];
@@ -291,9 +292,12 @@ function preferredMethod(known: Known, entry: Entry, merged: readonly Entry[] = 
 }
 
 /** Builds the item of an entry and of those that have merged into it. */
-function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<Entry>): Item {
+function toItem(known: Known, map: DataMap, nested: Nested<Entry>): Item {
+  const { entry, merged } = nested;
   const { name, machine, id, path, owner, project, projects, backup } = entry;
   const members = [entry, ...merged];
+  const exclusion = exclusionOf(map, entry, excludedNames(known.view));
+  const excluded = [...new Set([...nested.excluded, ...exclusion.subpaths])];
   const data = { name, machine, ...(path && { path }), ...(excluded.length > 0 && { excluded }) };
 
   // Find the units that mount it, and those that can change it.
@@ -306,7 +310,7 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
 
   // Stop the writers if a freeze could miss data: that of a database file, or the keys of a Redis.
   const commands = beforeCommands(members);
-  let method = preferredMethod(known, entry, merged);
+  let method = exclusion.isWhole ? "none" : preferredMethod(known, entry, merged);
   const choice = planPause(
     known,
     { ...data, ...(owner && { owner }), ...commands },
@@ -328,7 +332,8 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
     !owner &&
     canFreeze(known.view, machine);
   const mayBeSystemFile = posix.dirname(name) === "/etc" && !backup.method && !entry.isOverride;
-  const reason = whyExcluded(known, entry);
+  const reason =
+    whyExcluded(known, entry) ?? (exclusion.isWhole ? EXCLUDED_BY_SETTINGS : undefined);
   const dump = reason === undefined ? dumpOf(entry, users) : undefined;
 
   return {

@@ -27,6 +27,8 @@ const settings = fields({
   schedule: v.string(),
   verifySchedule: v.string(),
   keep: fields(RETENTION_ENTRIES),
+  /** Host paths, volumes and parts of volumes. See exclusions.ts. */
+  exclude: v.exactOptional(v.array(v.string())),
   /** When backups to this repository began, in milliseconds since the epoch. */
   since: v.number(),
   /** The machines on which the location was a network file system when it was configured. */

@@ -38,6 +38,8 @@ const SettingsSchema = v.strictObject({
   schedule: optionalText,
   verifySchedule: optionalText,
   keep: v.exactOptional(v.strictObject(RETENTION_ENTRIES)),
+  exclude: v.exactOptional(v.array(v.string())),
+  include: v.exactOptional(v.array(v.string())),
   accept: AcceptSchema,
 });
 
@@ -84,7 +86,11 @@ export function backupRoutes(router: Router, director: Director): void {
     )
     .on("PUT /flotilla/v1/backup-settings", async ({ request, response }) => {
       const settings = checkSettings(await readJson(request));
-      await operate(response, (report) => configure(director, settings, report));
+      await view.refresh();
+      await streamJob(response, async (report) => {
+        const sizes = await configure(director, settings, report);
+        return backupStatus(director, sizes);
+      });
     })
     .on("DELETE /flotilla/v1/backup-settings", async ({ response }) => {
       await disable(director);

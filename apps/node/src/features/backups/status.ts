@@ -11,8 +11,11 @@ import { isUploadCopy } from "./upload-copies.js";
 const UNWRITTEN = "it is an upload that its container has not written to";
 const MISSING = "it is missing or empty, so it is skipped";
 
+/** The present sizes of items in bytes, by their keys. */
+export type ItemSizes = Readonly<Record<string, number>>;
+
 /** Describes the backups from the cluster's records alone. */
-export function backupStatus(known: Known): BackupStatus {
+export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus {
   const { view } = known;
   const settings = settingsOf(view);
   const paused = isTrial(view);
@@ -54,6 +57,7 @@ export function backupStatus(known: Known): BackupStatus {
       method,
       units: [...writers, ...outerWriters],
       ...(reason !== undefined && { reason }),
+      ...(sizes[key] !== undefined && { sizeBytes: sizes[key] }),
       ...progress(key, method !== "none", schedule),
       ...(isUploadCopy({ type, name }) && isMissing(key)
         ? { reason: UNWRITTEN }
@@ -72,6 +76,7 @@ export function backupStatus(known: Known): BackupStatus {
         schedule: settings.schedule,
         verifySchedule: settings.verifySchedule,
         keep: settings.keep,
+        ...(settings.exclude?.length && { exclude: settings.exclude }),
         paused,
         ...(mayBeCopy(view) && { expiryPaused: true }),
       },

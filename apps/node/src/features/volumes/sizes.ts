@@ -136,9 +136,18 @@ export async function diskUsage(
   path: string,
   signal: AbortSignal,
   excluded: readonly string[] = [],
+  { crossesMounts = false }: { readonly crossesMounts?: boolean } = {},
 ): Promise<number> {
   const patterns = excluded.map((inner) => `--exclude=${inner.replace(/[\\*?[\]]/g, "\\$&")}`);
-  const command = ["nice", "du", "-sxD", "--block-size=1", ...patterns, "--", path];
+  const command = [
+    "nice",
+    "du",
+    crossesMounts ? "-sD" : "-sxD",
+    "--block-size=1",
+    ...patterns,
+    "--",
+    path,
+  ];
   // du fails if a file disappears meanwhile, and still prints the sum.
   const du = startProgram(command, signal, [0, 1]);
   du.stdin.end();

@@ -24,6 +24,7 @@ import {
   readAccess,
   workDirectory,
 } from "../credentials.js";
+import { changedExclusions } from "../exclusions.js";
 import { CLUSTER, listItems } from "../items.js";
 import { isOnMachine } from "../location.js";
 import { repositoryId, requireCapable } from "../machine/tasks.js";
@@ -34,9 +35,11 @@ import { type Access, Restic } from "../restic/restic.js";
 import { DEFAULT_KEEP } from "../retention.js";
 import { resultOf } from "../schedule.js";
 import { refuseInTrial, type Settings, settingsOf } from "../settings.js";
+import type { ItemSizes } from "../status.js";
 import type { Director } from "./director.js";
 import { noteRestore } from "./note-restore.js";
 import type { Operation } from "./operations.js";
+import { measureNewItems, reportIdleExclusions } from "./preview.js";
 import { recordItems } from "./record-items.js";
 import { restorable } from "./restore.js";
 import { shorterRetention } from "./shorter-retention.js";
@@ -47,12 +50,15 @@ const DEFAULTS = { schedule: "daily", verifySchedule: "monthly", keep: DEFAULT_K
 
 const newId = (): string => randomBytes(8).toString("hex");
 
-/** Prepares a repository, tries it from the machines, and only then changes the settings. */
+/**
+ * Prepares a repository, tries it from the machines, and only then changes the settings. Resolves to the
+ * sizes of the items that the next backup saves for the first time.
+ */
 export async function configure(
   director: Director,
   request: PutBackupSettings,
   report: Report,
-): Promise<void> {
+): Promise<ItemSizes> {
   const { view, keys, operations, secrets, store, log } = director;
   refuseInTrial(view);
   await noteRestore(director);
@@ -62,12 +68,13 @@ export async function configure(
   const machines = [...new Set([...holders, ...view.records.secretManager.keys()])];
   const credentials = newId();
   const intent = { type: "configure", credentials, machines, results: [] };
-  await operations.run(intent, report, async (operation) => {
+  return await operations.run(intent, report, async (operation) => {
     // The operation's record keeps other requests from changing the settings until it commits.
     const stored = readOrRefuse(view, "backupSettings", SETTINGS)?.value;
     const base = stored ?? DEFAULTS;
     const { schedule = base.schedule, verifySchedule = base.verifySchedule } = request;
     const { keep = base.keep } = request;
+    const exclude = changedExclusions(stored?.exclude ?? [], request);
     const known = stored && (await storedRepository(director, stored, request, operation));
     const repository = changedRepository(known, request.repository);
 
@@ -97,6 +104,7 @@ export async function configure(
         schedule,
         verifySchedule,
         keep,
+        exclude,
         remoteOn,
       };
       for (const one of new Set(holders.length > 0 ? holders : machines)) {
@@ -117,6 +125,8 @@ export async function configure(
           recordEarlier(director, operation),
         );
       }
+      if (request.exclude) await reportIdleExclusions(director, exclude, operation);
+      return await measureNewItems(director, operation);
     } finally {
       const deletion = deleteUnusedCredentials(director, operation);
       await backgroundTask(log, "delete unused backup credentials").watch(deletion);

@@ -6,6 +6,7 @@ import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import { whyNotData } from "../../data/index.js";
 import { timeOfId } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
+import { EXCLUDED_BY_SETTINGS } from "../exclusions.js";
 import { type Item, type Known, listItems } from "../items.js";
 
 type ItemRecord = Records["backupItem"];
@@ -67,7 +68,7 @@ export async function recordItems(
 
 function recordOf(
   { view }: Known,
-  { type, name, id, machine, method, project, users, isOverride }: Item,
+  { type, name, id, machine, method, reason, project, users, isOverride }: Item,
   stored: ItemRecord | undefined,
   now: number,
 ): ItemRecord {
@@ -81,7 +82,7 @@ function recordOf(
   const isKept = type === "path" && !isOverride && machine !== "" && whyNotData(name) === undefined;
   return {
     ...rest,
-    ...(method === "none" && { excluded: true }),
+    ...(method === "none" && reason !== EXCLUDED_BY_SETTINGS && { excluded: true }),
     ...(isKept && project && { path: { name, machine, project, units: units.toSorted() } }),
   };
 }

@@ -8,9 +8,11 @@ import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
+import type { Item } from "../items.js";
 import { isNetworkMount } from "../location.js";
 import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
+import { measureItems } from "./measure.js";
 import { type StageTask, stageHere } from "./restore-data.js";
 import type { Drafts, ItemOutcome, SaverParts, SaveTask } from "./save-task.js";
 import { Saver } from "./saver.js";
@@ -23,6 +25,8 @@ interface Tasks {
   probe: { takes: object; gives: string };
   /** Tells whether the repository is on a network file system. */
   locate: { takes: object; gives: boolean };
+  /** Returns the sizes of items, by their keys. */
+  measure: { takes: { readonly items: readonly Item[] }; gives: Record<string, number> };
   draft: { takes: SaveTask; gives: Drafts };
   save: { takes: SaveTask; gives: ItemOutcome[] };
   /** Returns the damaged files that it has skipped. */
@@ -82,6 +86,10 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
     await view.reaches(revision, job.signal);
     // The manager's listing may be older than a link or a rename, which decide whom to pause.
     await parts.data.places.refresh([machineId]);
+    if (type === "measure") {
+      const { items }: Tasks["measure"]["takes"] = task;
+      return await measureItems(parts, items, job.signal);
+    }
     await using restic = await openRestic(parts, credentials, "machine", job.signal);
     if (type === "save") {
       await resetSkeletons(parts, task, job.signal);

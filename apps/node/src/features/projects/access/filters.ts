@@ -199,7 +199,7 @@ export function backups(
       ...(error !== undefined && { error: "an admin can see the cause" }),
     };
   });
-  const shown = settings && { settings: { ...settings, repository: "(hidden)" } };
+  const shown = settings && { settings: { ...settings, repository: "(hidden)", exclude: [] } };
   const ongoing = running.filter(({ type }) => type === "backup");
   return { ...shown, ...(trial && { trial }), items: own, running: ongoing, verification: {} };
 }
