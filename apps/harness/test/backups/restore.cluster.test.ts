@@ -41,10 +41,15 @@ it.runIf(canBackUp)(
 
     await cluster.ok("token", "create", "leaked", "--role=deploy");
     const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
-    await cluster.ok("backup", "configure", ...repository, "--schedule=2099-01-01");
+    await inApp(`mkdir /written/cache; echo 1 >/written/cache/a`);
+    const options = ["--schedule=2099-01-01", `--exclude=${written}/cache`];
+    const plan = await cluster.ok("backup", "configure", ...repository, ...options);
+    expect(plan).toMatch(/\nshop_named +n1 +[\d.]+ ?\w+ /);
     await cluster.ok("backup", "run");
-    await inApp(DAMAGE);
+    expect(await cluster.ok("backup", "files", written)).not.toContain("cache/a");
+    await inApp(`${DAMAGE}; echo 2 >/written/cache/a`);
     await cluster.ok("backup", "restore", "--project", "shop");
+    expect(await inApp("cat /written/cache/a; rm -r /written/cache")).toBe("2\n");
     expect(await runIn(cluster.api, "shop-app@1", DESCRIBE)).toBe(saved);
 
     // New settings keep the others, and a shorter retention needs consent.

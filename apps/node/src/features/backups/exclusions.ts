@@ -1,7 +1,15 @@
 import { posix } from "node:path";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { type DataMap, type DataRef, relationOf, subpathIn } from "../data/index.js";
+import {
+  below,
+  type DataMap,
+  type DataRef,
+  type Place,
+  relationOf,
+  splitName,
+  subpathIn,
+} from "../data/index.js";
 import { settingsOf } from "./settings.js";
 
 /** The reason that an item has if the settings exclude all of it. */
@@ -20,9 +28,17 @@ export interface Exclusion {
 /** Applies exclusions to data, by its real place. A host path stands for that path on every machine. */
 export function exclusionOf(map: DataMap, data: DataRef, names: readonly string[]): Exclusion {
   const subpaths = new Set<string>();
-  for (const name of names) {
-    const own = map.placeOf(data);
-    const place = map.placeOf({ name, machine: data.machine });
+  const { machine = "" } = data;
+  // The map knows the symbolic links only of the paths that are mounted, so the given ones count too.
+  const given = data.path === undefined ? data.name : below(data.path, splitName(data.name)[1]);
+  const pairs = names.flatMap((name): [Place, Place][] => [
+    [map.placeOf({ name, machine }), map.placeOf(data)],
+    [
+      { machine, path: name },
+      { machine, path: given },
+    ],
+  ]);
+  for (const [place, own] of pairs) {
     const relation = relationOf(place, own);
     if (relation === "at" || relation === "around") return { isWhole: true, subpaths: [] };
     if (relation === "inside") subpaths.add(subpathIn(own.path, place.path));
