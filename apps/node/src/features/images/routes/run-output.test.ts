@@ -5,10 +5,12 @@ const piece = (data: string) => ({ type: "data", stream: "stdout", data });
 
 it("continues after the pieces that a client has received, also if the old connection hangs", async () => {
   const output = new RunOutput();
-  const hangs = ({ data }) => (data === "c" ? new Promise(() => {}) : undefined);
+  const hanging = Promise.withResolvers<void>();
+  const hangs = ({ data }) => (data === "c" ? new Promise(() => hanging.resolve()) : undefined);
   void output.read(0, hangs, undefined);
   for (const data of ["a", "b"]) await output.write(piece(data));
   const blocked = output.write(piece("c"));
+  await hanging.promise;
 
   const received = [];
   const reading = output.read(1, ({ data }) => void received.push(data), undefined);
