@@ -132,6 +132,7 @@ export type {
   ProjectRevision,
   ProjectRollback,
   ProjectRoutes,
+  Provenance,
   RevisionChanges,
   RevisionFile,
   RevisionService,

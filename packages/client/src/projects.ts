@@ -9,6 +9,7 @@ import type {
   ProjectRevision,
   ProjectRollback,
   RevisionFile,
+  RevisionsQuery,
 } from "./api/projects.js";
 import type { ProjectSource, SourceQuery } from "./api/sources.js";
 import type { Warning } from "./api/warnings.js";
@@ -85,8 +86,10 @@ export class ProjectClient {
   }
 
   /** Lists the kept revisions, oldest first. */
-  revisions(name: string, options: CallOptions = {}): Promise<ProjectRevision[]> {
-    const input = { ...options, parameters: { name } };
+  revisions(name: string, options: CallOptions & RevisionsQuery = {}): Promise<ProjectRevision[]> {
+    const { brief, versions, ...rest } = options;
+    const query = { ...(brief && { brief }), ...(versions && { versions }) };
+    const input = { ...rest, parameters: { name }, query };
     return call(this.connection, "GET /flotilla/v1/projects/:name/revisions", input);
   }
 

@@ -50,6 +50,8 @@ export const CAPABILITIES = {
   pods: "units",
   /** As the leader, creates and removes the machines of pools. */
   pools: "records",
+  /** As a manager, accepts `atomic` and `provenance`. As the leader, it undoes an atomic `up`. */
+  releases: "nothing",
   /** Has a tmpfs, in which it gives secrets and configs to units. */
   secrets: "records",
   /** Can keep volumes on btrfs. */

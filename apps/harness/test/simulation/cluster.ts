@@ -51,9 +51,12 @@ export class Cluster {
     const { programs } = new Repository();
     const caddy = ({ stdout }) => void stdout.write("2.8.4\n");
     this.laptop = new Host(kernel, "laptop", "10.77.0.254");
+    // No project is in a repository.
+    const git = () => 128;
+    this.laptop.programs.git = git;
     this.machines = Array.from({ length: options.machines }, (_, index) => {
       const machine = new Machine(kernel, `m${index + 1}`, `10.77.0.${index + 1}`);
-      Object.assign(machine.programs, UNIX_PROGRAMS, programs, { btrfs, caddy });
+      Object.assign(machine.programs, UNIX_PROGRAMS, programs, { btrfs, caddy, git });
       machine.disk.onChange = (path) => path.includes("/backends/") && options.onRoutesChange();
       return machine;
     });

@@ -1,6 +1,7 @@
 import type { CheckpointInfo } from "./checkpoints.js";
 import type { Acceptance } from "./consequences.js";
 import type { CopyInfo } from "./copies.js";
+import type { ImageVersion } from "./deployments/images.js";
 import type { ServiceRefusal } from "./deployments/progress.js";
 import type { ProjectSource, SourceInfo, SourceQuery } from "./sources.js";
 import type { Warning } from "./warnings.js";
@@ -111,8 +112,20 @@ export interface RevisionService {
   /** The image's name, as the unit has it. */
   readonly image?: string;
   readonly digest?: string;
+  /** Present if the query asks for `versions`, and a machine has the image. */
+  readonly version?: ImageVersion;
   /** Absent for a global service. */
   readonly replicas?: number;
+}
+
+/** Where a revision comes from, as its client has stated. The cluster verifies none of it. */
+export interface Provenance {
+  /** The ID of a commit: 7 to 64 hexadecimal digits. */
+  readonly commit?: string;
+  /** The project's directory had changes that the commit lacks. */
+  readonly isDirty?: boolean;
+  /** One line of at most 200 characters, without control characters. */
+  readonly message?: string;
 }
 
 /** All services of a project as an `up` or a rollback has asked for them, and what became of that. */
@@ -126,6 +139,8 @@ export interface ProjectRevision {
   readonly cause: string;
   /** The revision that a rollback restored. */
   readonly restores?: number;
+  /** A rollback has the commit of the revision that it restored. */
+  readonly provenance?: Provenance;
   readonly services: readonly RevisionService[];
   /** The services that differ from the previous revision, including removed ones. */
   readonly changed: readonly string[];
@@ -152,6 +167,8 @@ export interface ProjectRevision {
 export interface RevisionsQuery {
   /** Leaves out each checkpoint's `problem`, for which machines may have to measure their data. */
   readonly brief?: boolean;
+  /** Adds the `version` of each service's image. */
+  readonly versions?: boolean;
 }
 
 /** The file of a template, a global unit or a timer in a revision. */

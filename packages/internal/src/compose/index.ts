@@ -1,8 +1,10 @@
 export * from "./annotations.js";
 export * from "./downtime.js";
 export * from "./host-rules.js";
+export { imageVersionName } from "./image-version.js";
 export * from "./keys.js";
 export * from "./names.js";
 export * from "./one-off.js";
 export * from "./pins.js";
+export { isRevisionMessage, MESSAGE_RULE } from "./revision-message.js";
 export * from "./undo.js";

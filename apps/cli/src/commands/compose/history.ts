@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DeploymentInfo, ProjectRevision, RevisionService } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
+import { imageVersionName } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { shortDigest } from "../../output/short-digest.js";
@@ -8,7 +9,13 @@ import { bytes, shortTime } from "../../output/times.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
 /** A revision, with those of its changed services that have lost their container. */
-type Row = ProjectRevision & { readonly removed: readonly string[] };
+interface Row extends ProjectRevision {
+  readonly removed: readonly string[];
+  /** The services of all revisions, from whose images its own must differ by their names. */
+  readonly all: readonly RevisionService[];
+}
+
+const COMMIT_LENGTH = 8;
 
 const COLUMNS: Columns<Row> = {
   revision: ({ revision }) => `${revision}`,
@@ -19,28 +26,40 @@ const COLUMNS: Columns<Row> = {
     const mark = markOf(verdicts);
     return printable(mark ? `${action} (${mark})` : action);
   },
+  commit: ({ provenance: { commit = "", isDirty } = {} }, full) =>
+    printable(`${full ? commit : commit.slice(0, COMMIT_LENGTH)}${isDirty ? "-dirty" : ""}`),
   checkpoint: ({ checkpoint }) =>
     checkpoint
       ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}${checkpoint.problem ? " (cannot be restored)" : ""}`
       : "",
-  services: ({ services, changed, removed }, full) => {
+  services: ({ services, changed, removed, all }, full) => {
     const shown = services.filter(({ service }) => full || changed.includes(service));
     const others = changed
       .filter((name) => !services.some(({ service }) => service === name))
       .map((name) => (removed.includes(name) ? `${name} removed` : name));
-    const texts = [...shown.map(serviceText), ...others];
+    const texts = [...shown.map((service) => serviceText(service, all)), ...others];
     return printable(texts.join(", "));
   },
+  message: ({ provenance }) => printable(provenance?.message ?? ""),
 };
 
 /** `flotilla compose history`. A row has the services that changed, or all with `-o wide`. */
 export async function history(invocation: Invocation): Promise<void> {
   const { api, output } = invocation.context;
   const project = await projectNameOf(invocation);
-  const revisions = await api.projects.revisions(project);
-  const hasCheckpoints = revisions.some(({ checkpoint }) => checkpoint);
-  const shown = Object.keys(COLUMNS).filter((name) => name !== "checkpoint" || hasCheckpoints);
-  const rows = revisions.map((one, at) => ({ ...one, removed: removedBy(one, revisions[at - 1]) }));
+  const revisions = await api.projects.revisions(project, { versions: true });
+  const isUsed: Record<string, boolean> = {
+    commit: revisions.some(({ provenance }) => provenance?.commit),
+    checkpoint: revisions.some(({ checkpoint }) => checkpoint),
+    message: revisions.some(({ provenance }) => provenance?.message),
+  };
+  const shown = Object.keys(COLUMNS).filter((name) => isUsed[name] ?? true);
+  const all = revisions.flatMap(({ services }) => services);
+  const rows = revisions.map((one, at) => ({
+    ...one,
+    all,
+    removed: removedBy(one, revisions[at - 1]),
+  }));
   await output.show(revisions, () => rowsText(rows, COLUMNS, shown, output));
   for (const { revision, checkpoint: { problem } = {} } of revisions) {
     if (problem)
@@ -52,13 +71,15 @@ export async function history(invocation: Invocation): Promise<void> {
     invocation.context.warn(harmless(printable(line)));
 }
 
-/** Names a failed deployment's outcome, or else the services whose version is not good. */
+/** Names a failed deployment's outcome and what it left out, or else the services whose version is not good. */
 function markOf({
   outcome,
+  reverted = [],
   bad = [],
   unconfirmed = [],
-}: Pick<ProjectRevision, "outcome" | "bad" | "unconfirmed">): string {
-  if (outcome !== undefined) return outcome;
+}: Pick<ProjectRevision, "outcome" | "reverted" | "bad" | "unconfirmed">): string {
+  if (outcome !== undefined && reverted.length === 0) return outcome;
+  if (outcome !== undefined) return `${outcome}; ${reverted.join(", ")} not deployed`;
   const unseen = unconfirmed.filter((service) => !bad.includes(service));
   const marks = [];
   if (bad.length > 0) marks.push(`${bad.join(", ")} bad`);
@@ -93,7 +114,9 @@ function refusalLines(
     );
 }
 
-function serviceText({ service, image, digest, replicas = 1 }: RevisionService): string {
+function serviceText(own: RevisionService, all: readonly RevisionService[]): string {
+  const { service, image, digest, replicas = 1 } = own;
+  const version = imageVersionName(own, all, shortTime) ?? (digest && shortDigest(digest));
   const count = replicas === 1 ? "" : ` x${replicas}`;
-  return `${service}=${image}${digest ? ` (${shortDigest(digest)})` : ""}${count}`;
+  return `${service}=${image}${version ? ` (${version})` : ""}${count}`;
 }

@@ -4,6 +4,7 @@ import type { Command } from "../command.js";
 import { isBuilt, type Service, servicesOf } from "../project.js";
 import { isCopy } from "../scenario.js";
 import type { World } from "../world.js";
+import { RollbackModel } from "./rollbacks.js";
 import { watchStarts } from "./starts.js";
 
 const GRACE_MS = 20_000;
@@ -35,8 +36,6 @@ export function watchDeployments(world: World): void {
   const { applications, clock } = world;
   /** The image versions that a project's own commands have asked for. Without an entry, any will do. */
   const allowed = new Map<string, Set<number>>();
-  /** The settings that served after each of a project's last deployments that worked. */
-  const worked = new Map<string, string[]>();
   const started: Container[] = [];
   const serversOf = (project: string, service?: string) =>
     [...applications.running].filter(
@@ -50,6 +49,7 @@ export function watchDeployments(world: World): void {
       .map(({ service, version, setting }) => `${service} ${version}.${setting}`)
       .sort()
       .join(", ");
+  const rollbacks = new RollbackModel(world, (project) => describe(serversOf(project)));
   const updatesItself = ({ image, autoUpdate }: Service) => image === "pulled" && autoUpdate;
 
   function checkImage({ project, service, version, task }: Container): void {
@@ -136,19 +136,6 @@ export function watchDeployments(world: World): void {
     return false;
   }
 
-  async function checkRollback(command: Command): Promise<void> {
-    const { project } = command;
-    const expected = worked.get(project)?.at(-2);
-    const hasUpdates = Object.values(command.files.services).some(updatesItself);
-    if (expected === undefined || command.operands.length > 0 || hasUpdates || !world.isHealthy)
-      return;
-    if (await clock.until(() => describe(serversOf(project)) === expected, GRACE_MS)) return;
-    world.report(
-      "4/rollback skipped the previous version",
-      `${describe(serversOf(project))} runs, not ${expected}`,
-    );
-  }
-
   applications.on("start", (container: Container) => {
     const { project, service, version } = container;
     started.push(container);
@@ -180,17 +167,18 @@ export function watchDeployments(world: World): void {
         (one) => !one.sawFault && (own.includes(one) || !one.concerns(project)),
       );
       const isPlainUp = (one: Command) => one.verb === "compose up" && !one.has("--exit-code-from");
-      const earlier = worked.get(project) ?? [];
-      if (
-        command.succeeded &&
-        command.verb === "compose rollback" &&
-        own.length === 1 &&
-        isUndisturbed
-      ) {
-        await checkRollback(command);
+      const hasUpdates = Object.values(command.files.services).some(updatesItself);
+      const known = rollbacks.take(project);
+      const isAlone = own.length === 1 && isUndisturbed;
+      const before = isAlone && !hasUpdates && world.isHealthy ? known : undefined;
+      if (command.succeeded && command.verb === "compose rollback" && isAlone) {
+        await rollbacks.checkRollback(command, before);
         allowOnlyRunning(project);
       }
-      worked.delete(project);
+      // A profile may start a service that the release has left stopped.
+      const hasFailed = !command.succeeded && !command.wasInterrupted && !command.has("--profile");
+      if (hasFailed && isPlainUp(command) && command.operands.length === 0)
+        await rollbacks.noteFailure(command, before);
       if (!command.succeeded || !isPlainUp(command) || !rivals.every(isPlainUp) || !isUndisturbed)
         continue;
       if (isCopy(project) || !(await checkUp(command, rivals))) continue;
@@ -207,13 +195,9 @@ export function watchDeployments(world: World): void {
             allowed.set(`${project} ${name}`, new Set(versions));
         }
       }
-      const now = describe(serversOf(project));
       // A version that crashes later is no longer one to return to. versions.ts checks that.
       if (serversOf(project).some(({ task }) => task.env.FAULT ?? task.env.IMAGE_FAULT)) continue;
-      const isNew = now !== earlier.at(-1);
-      // A deployment that changed only a job or a route is a revision that `describe` cannot tell apart.
-      if (isNew) worked.set(project, [...earlier, now]);
-      else worked.set(project, [now]);
+      rollbacks.noteRelease(project, before);
     }
   });
 

@@ -13,6 +13,7 @@ import { localPathsFeature } from "../local-paths/index.js";
 import { networkFeature } from "../network/index.js";
 import { podsFeature } from "../pods/index.js";
 import {
+  IMAGE_VERSIONS,
   PROJECT_LEFTOVERS,
   type Projects,
   projectsFeature,
@@ -240,6 +241,9 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       RESTORE_CHECKS.contribute((project, revision) =>
         whyNotRestorable(deployer(allResolvers), project, revision),
       ),
+      IMAGE_VERSIONS.contribute((project, reference, digest) =>
+        imageTags.storedVersionOf(reference, digest, project),
+      ),
       IMAGE_RESERVATIONS.contribute(reservationsOf(deployments, view)),
       RESERVED_ROUTES.contribute(() => reservedRoutes(view)),
       PROJECT_LEFTOVERS.contribute(copyGrants({ view, writer })),
@@ -248,7 +252,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     ],
     capabilities: context.member.isWorker
       ? []
-      : ["kept-settings", "forced-reverts", "deployed-revisions"],
+      : ["kept-settings", "forced-reverts", "releases", "deployed-revisions"],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),
     }),

@@ -2,6 +2,7 @@ import type {
   Consequence,
   DeploymentFailure,
   DeploymentInfo,
+  DeploymentUndo,
   ImageUpdate,
   ReachedContainer,
   RefusalCause,
@@ -112,6 +113,13 @@ const ReachedSchema: v.GenericSchema<ReachedContainer> = fields({
   isReported: v.boolean(),
 });
 
+const UndoSchema: v.GenericSchema<DeploymentUndo> = fields({
+  deployment: v.exactOptional(v.string()),
+  revision: v.exactOptional(v.number()),
+  kept: v.array(fields({ service: v.string(), reason: v.string() })),
+  reason: v.exactOptional(v.string()),
+});
+
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentInfo["action"]>,
   author: v.string(),
@@ -127,6 +135,14 @@ const DeploymentSchema = fields({
   ),
   /** It is an `up` with `--no-recreate`, whose success says nothing about the versions that it keeps. */
   keepsVersions: v.exactOptional(v.boolean()),
+  /** It is an `up --atomic`. `isLimited` says that its author is limited to the project. */
+  atomic: v.exactOptional(fields({ isLimited: v.boolean() })),
+  /** What follows from the failure of an `up --atomic`. */
+  undo: v.exactOptional(UndoSchema),
+  /** It is the rollback of an `up --atomic`, which the leader submits. See controller/atomic.ts. */
+  undoes: v.exactOptional(
+    fields({ revision: v.number(), keeps: v.array(v.string()), isLimited: v.boolean() }),
+  ),
   /** The progress of each task of its program. Absent until it is submitted. */
   tasks: v.exactOptional(v.array(TaskSchema)),
   failure: v.exactOptional(FailureSchema),

@@ -34,6 +34,8 @@ export interface ImageTags {
    * must be known, because the cluster's own copy is read first.
    */
   versionOf(reference: string, digest: string, caller: Caller): Promise<ImageVersion>;
+  /** Like `versionOf`, but asks no registry. The version is empty if no machine has the image. */
+  storedVersionOf(reference: string, digest: string, project: string): Promise<ImageVersion>;
   /**
    * Tells whether an image may be a build that merely has this name: the cluster has never got it from a
    * registry, and the name's registry does not show it now. The tag's image there is then no successor.
@@ -144,6 +146,10 @@ export function imageTags(parts: Parts): ImageTags {
         // The version is only shown, and the digest can stand in for it.
         return {};
       }
+    },
+    async storedVersionOf(reference, digest, project) {
+      if (holdersOf(digest).length === 0) return versions.get(digest) ?? {};
+      return this.versionOf(reference, digest, { project });
     },
     async isUnrelatedBuild(reference, digest, caller, signal) {
       const { buildKey, builtElsewhere, origin } = view.records.image.get(digest)?.value ?? {};

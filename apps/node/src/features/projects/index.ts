@@ -11,6 +11,7 @@ import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
 import type { ProjectLeftovers } from "./removal.js";
 import { type ExternalNetworks, type NetworkCheck, resourceRoutes } from "./resource-routes.js";
+import type { VersionSource } from "./revisions/image-versions.js";
 import { type CheckpointSource, type RestoreCheck, RevisionLog } from "./revisions/revision-log.js";
 import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
@@ -61,6 +62,9 @@ export const REVISION_CHECKPOINTS: ExtensionPoint<CheckpointSource> = new Extens
 /** The checks that mark a checkpoint in a project's history as not restorable. */
 export const RESTORE_CHECKS: ExtensionPoint<RestoreCheck> = new ExtensionPoint();
 
+/** The reader of images' versions, for a project's history. */
+export const IMAGE_VERSIONS: ExtensionPoint<VersionSource> = new ExtensionPoint();
+
 /** The checks of the external networks that a one-off container joins. */
 export const NETWORK_CHECKS: ExtensionPoint<NetworkCheck> = new ExtensionPoint();
 
@@ -107,6 +111,7 @@ async function openProjects(
   const sources = new SourceStore(context, secrets.sealer, revisions);
   const revocations = new Revocations({ keys, view, ownership, confinement, writer });
   const networkChecks = contributed.to(NETWORK_CHECKS);
+  const versionSources = contributed.to(IMAGE_VERSIONS);
   const leftovers = contributed.to(PROJECT_LEFTOVERS);
   return {
     beforePlan: (leadership) => revocations.stopUnits(leadership),
@@ -131,6 +136,7 @@ async function openProjects(
         ownership,
         revocations,
         leftovers,
+        versionSources,
       });
       sourceRoute(router, view, revisions, sources);
       resourceRoutes(router, { view, models, ownership, writer, networkChecks });

@@ -18,10 +18,14 @@ import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
 import { type RemovalOptions, removeProject } from "./removal.js";
 import { compareRevisions, groupsOfRevision } from "./revisions/changes.js";
+import { type VersionSource, withImageVersions } from "./revisions/image-versions.js";
 import type { Revocations } from "./revocations.js";
 import { sourceInfoOf } from "./sources/records.js";
 
-type RoutesOptions = RemovalOptions & { readonly revocations: Revocations };
+type RoutesOptions = RemovalOptions & {
+  readonly revocations: Revocations;
+  readonly versionSources?: readonly VersionSource[];
+};
 
 /** A list of names in a request. */
 export const names: v.GenericSchema<string[]> = v.pipe(
@@ -83,7 +87,16 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       "GET /flotilla/v1/projects/:name/revisions",
       async (call) => {
         const isBrief = flagOption(call.query, "brief");
-        sendJson(call.response, 200, await revisions.list(nameOf(call), isBrief));
+        const project = nameOf(call);
+        const listed = await revisions.list(project, isBrief);
+        const [versionOf] = flagOption(call.query, "versions")
+          ? (options.versionSources ?? [])
+          : [];
+        sendJson(
+          call.response,
+          200,
+          versionOf ? await withImageVersions(project, listed, versionOf) : listed,
+        );
       },
       MANAGER,
     )

@@ -130,6 +130,25 @@ export interface LastWorked {
   readonly checkpointAt?: number;
 }
 
+/** A service that keeps its new version although an atomic `up` has failed. */
+export interface KeptService {
+  readonly service: string;
+  /** Text for people, which completes "it was not rolled back, because". */
+  readonly reason: string;
+}
+
+/** What the cluster does about the failure of an atomic `up`. */
+export interface DeploymentUndo {
+  /** The ID of the rollback, which is the project's next deployment. Absent if there is none. */
+  readonly deployment?: string;
+  /** The revision that the rollback restores. */
+  readonly revision?: number;
+  /** The services that the rollback leaves as they are. */
+  readonly kept: readonly KeptService[];
+  /** Text for people: why there is no rollback. */
+  readonly reason?: string;
+}
+
 /** A deployment. The cluster keeps the last five of each project. */
 export interface DeploymentInfo {
   readonly id: string;
@@ -169,6 +188,8 @@ export interface DeploymentInfo {
   readonly checkpointOf?: number;
   /** Present if an update replaces a failed version. It is the way back from both. */
   readonly lastWorked?: LastWorked;
+  /** Present if an atomic `up` has failed after it had asked for a change. */
+  readonly undo?: DeploymentUndo;
   /** Text for people: the operation or the jobs that it waits for before it changes anything. */
   readonly waitingFor?: string;
 }

@@ -5,7 +5,7 @@ import type { CheckpointPolicy } from "../checkpoints.js";
 import type { CopyRequest } from "../copies.js";
 import type { DeclaredHostConfig } from "../docker-socket.js";
 import type { PathMount } from "../paths.js";
-import type { ProjectResources } from "../projects.js";
+import type { ProjectResources, Provenance } from "../projects.js";
 import type { ProjectSource } from "../sources.js";
 
 /** The rolling update of one service. Times are milliseconds. */
@@ -147,6 +147,13 @@ export interface UpRequest {
   readonly copy?: CopyRequest;
   /** The files that the services were converted from, to keep with the revision. It requires `declared`. */
   readonly source?: ProjectSource;
+  /** Kept with the revision, if the request makes one. The managers need the capability `releases`. */
+  readonly provenance?: Provenance;
+  /**
+   * If a service fails, the cluster rolls all of them back to the last successful revision, as far as their
+   * data allows. See `DeploymentInfo.undo`. `until` must be `ready`, and the managers need the capability `releases`.
+   */
+  readonly atomic?: boolean;
 }
 
 /**

@@ -1,4 +1,5 @@
-import type { ProjectRevision } from "@flotilla/client";
+import type { ProjectRevision, RevisionService } from "@flotilla/client";
+import { imageVersionName } from "@flotilla/internal/compose";
 import type { VNode } from "preact";
 import { projectRollback } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
@@ -17,7 +18,39 @@ function causeOf({ cause, restores, withData }: ProjectRevision, project: string
   return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
 }
 
+/** An image's version, or else its digest. */
+function Version(props: {
+  readonly service: RevisionService;
+  readonly all: readonly ProjectRevision[];
+}) {
+  const { service, all } = props;
+  const name = imageVersionName(
+    service,
+    all.flatMap(({ services }) => services),
+    dateAndTime,
+  );
+  if (name !== undefined) return <span title={service.digest}>{name}</span>;
+  return service.digest ? <code>{shortDigest(service.digest)}</code> : null;
+}
+
+/** A revision's commit and message. */
+function Origin(props: { readonly revision: ProjectRevision }): VNode {
+  const { commit, isDirty, message } = props.revision.provenance ?? {};
+  return (
+    <>
+      {commit && <code title={commit}>{commit.slice(0, 8)}</code>}{" "}
+      {isDirty && <Badge tone="idle" label="uncommitted changes" />}
+      {message && (
+        <div>
+          <bdi>{message}</bdi>
+        </div>
+      )}
+    </>
+  );
+}
+
 function Changes(props: {
+  readonly all: readonly ProjectRevision[];
   readonly revision: ProjectRevision;
   readonly project: string;
   readonly only?: string | undefined;
@@ -30,7 +63,7 @@ function Changes(props: {
     return (
       <div key={name}>
         <strong>{name}</strong> {service ? <ImageName name={service.image} /> : unlisted}{" "}
-        {service?.digest && <code>{shortDigest(service.digest)}</code>}{" "}
+        {service && <Version service={service} all={props.all} />}{" "}
         {service?.replicas !== undefined && (
           <span class="muted">{count(service.replicas, "replica")}</span>
         )}
@@ -60,7 +93,7 @@ export function ProjectRevisions(props: {
 }): VNode {
   const { project, service } = props;
   const query = useQuery(async (signal) => {
-    const input = { parameters: { name: project }, query: { brief: true }, signal };
+    const input = { parameters: { name: project }, query: { brief: true, versions: true }, signal };
     return (await call("GET /flotilla/v1/projects/:name/revisions", input).catch(ifNotFound)) ?? [];
   });
   return (
@@ -88,7 +121,12 @@ export function ProjectRevisions(props: {
               Author: ({ author }) =>
                 author ? authorText(author) : <span class="muted">unknown</span>,
               Cause: (one) => causeOf(one, project),
-              Changes: (one) => <Changes project={project} revision={one} only={service} />,
+              ...(all.some(({ provenance }) => provenance) && {
+                Source: (one: ProjectRevision) => <Origin revision={one} />,
+              }),
+              Changes: (one) => (
+                <Changes all={all} project={project} revision={one} only={service} />
+              ),
               ...(all.some(({ checkpoint }) => checkpoint) && {
                 Checkpoint: ({ checkpoint }: ProjectRevision) =>
                   checkpoint

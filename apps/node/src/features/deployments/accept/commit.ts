@@ -107,6 +107,7 @@ function submittedFields({
 }: Accepted): Partial<DeploymentRecord> {
   const keepsVersions =
     request.action === "up" && request.services.some(({ recreate }) => recreate === "never");
+  const isAtomic = request.action === "up" && request.atomic === true;
   const { restores, checkpoint } = program.plan;
   return {
     action: request.action,
@@ -115,6 +116,7 @@ function submittedFields({
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
     ...(keepsVersions && { keepsVersions }),
+    ...(isAtomic && { atomic: { isLimited: caller.project !== undefined } }),
     ...(restores && { restores }),
     ...update,
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),

@@ -32,9 +32,10 @@ export function revisionRequestOf(
   };
 }
 
-function originOf({ caller, program }: Admitted): Origin {
+function originOf({ caller, program, request }: Admitted): Origin {
   const { restores } = program.plan;
-  const common = { author: caller.name, at: Date.now() };
+  const { provenance } = request.action === "up" ? request : {};
+  const common = { author: caller.name, at: Date.now(), ...(provenance && { provenance }) };
   return restores ? { cause: "rollback", ...common, restores } : { cause: "up", ...common };
 }
 

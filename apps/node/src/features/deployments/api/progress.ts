@@ -26,7 +26,7 @@ export function describeDeployment(
     const own = tasks.filter(({ service }) => service === name);
     return describeService(own, isActiveDeployment(record), source);
   });
-  const { checkpointOf, versions, updates, lastWorked, undone } = record;
+  const { checkpointOf, versions, updates, lastWorked, undone, undo } = record;
   const awaited = waitingFor(source.view, `${project}/${id}`, record);
   const data = dataProgress(record);
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
@@ -51,6 +51,7 @@ export function describeDeployment(
     ...(versions && { versions }),
     ...(updates && { updates }),
     ...(lastWorked && { lastWorked }),
+    ...(undo && { undo }),
     ...(restores && { restores }),
     ...(revision && { revision }),
     ...(data && { data }),

@@ -13,6 +13,7 @@ import type {
 } from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
 import { INSTANCES_MAX, SERVICES_MAX } from "@flotilla/internal";
+import { isRevisionMessage, MESSAGE_RULE } from "@flotilla/internal/compose";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 import { AcceptSchema } from "../../../api/acceptance.js";
@@ -41,6 +42,16 @@ const dataName = v.pipe(
 );
 const leaveOut = optional(v.pipe(v.array(dataName), v.maxLength(MOUNTS_MAX)));
 const stopTimeoutMs = optional(count(0));
+const provenance = optional(
+  v.strictObject({
+    commit: optional(
+      v.pipe(v.string(), v.regex(/^[0-9a-f]{7,64}$/, "must be 7 to 64 hexadecimal digits")),
+    ),
+    isDirty: flag,
+    message: optional(v.pipe(v.string(), v.check(isRevisionMessage, `must be ${MESSAGE_RULE}`))),
+  }),
+);
+
 const copy = optional(
   v.strictObject({
     from: v.pipe(v.string(), v.maxLength(128)),
@@ -166,6 +177,8 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     external: resources,
     copy,
     source: optional(ProjectSourceSchema),
+    provenance,
+    atomic: flag,
     checkpoint: flag,
     leaveOut,
     checkpointPolicy: optional(

@@ -8,6 +8,7 @@ import { CLAIM_WAIT_MS } from "../../../state/data/overlap.js";
 import { blockerOf, isGranted } from "../accept/claims.js";
 import { missingNeed } from "../accept/program-claims.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
+import { submitUndo } from "./atomic.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { CHECK_MS, TaskRunner } from "./task-runner.js";
@@ -75,7 +76,13 @@ export class DeploymentController implements Controller {
 
     const tracked = this.#tracked.getOrInsert(name, {});
     const writer = new ProgressWriter(this.#options, leadership);
-    if (stored.record.phase === "preparing") return this.#expire(stored, tracked, writer);
+    if (stored.record.phase === "preparing") {
+      const leftMs = await this.#expire(stored, tracked, writer);
+      const { undoes, tasks } = stored.record;
+      if (leftMs === 0 || undoes === undefined || tasks !== undefined) return leftMs;
+      const refusal = await submitUndo(stored, undoes, leadership, this.#options);
+      return refusal ? this.#failBeforeStart(stored, refusal, writer) : 0;
+    }
 
     if (tracked.runner === undefined) {
       const program = await deployments.program(stored);

@@ -11,6 +11,7 @@ import { stableVersions } from "../plan/version-readiness.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { publishTags } from "../update/publish-tags.js";
+import { planUndo } from "./atomic.js";
 import { failureSince } from "./await-containers.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
 import { newsOf } from "./news.js";
@@ -90,11 +91,14 @@ export async function finishDeployment(
     }
   }
 
+  const planned = phase === "failed" ? await planUndo(stored, program, options) : undefined;
+  if (planned !== undefined) change.undo = planned.undo;
+
   // The images that a cancelled deployment has built must not reach the next one.
   const writer = new ProgressWriter(options, leadership);
   const withdrawals = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
   const news = newsOf(project, { ...record, ...change });
-  const outcomeWrites = [...history.success, ...(news ? announce(options, news) : [])];
+  const outcomeWrites = [...history.success, ...(news ? announce(options, news) : []), ...(planned?.writes ?? [])];
   // Only the last write is certain to be in the transaction of the outcome.
   const writes = { compare: history.compare, writes: [...withdrawals, outcomeWrites] };
   const written =

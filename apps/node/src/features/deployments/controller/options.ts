@@ -12,7 +12,7 @@ export interface DeploymentControllerOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "planner" | "log">,
     Pick<Projects, "confinement" | "revisions" | "sources" | "ownership"> {
   readonly deployments: DeploymentLog;
-  readonly deployer: Pick<Deployer, "plan">;
+  readonly deployer: Pick<Deployer, "plan" | "submit">;
   readonly reader: ProjectReader;
   readonly sweep: Sweep;
   readonly imageTags: ImageTags;

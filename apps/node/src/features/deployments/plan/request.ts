@@ -53,7 +53,9 @@ export interface UnattendedUp extends UpRequest {
 export interface UnattendedRollback extends RollbackRequest {
   /** It deploys only the services of the automatic update that has just failed. */
   readonly isUnattended?: boolean;
-  /** The services of that update which keep their new images. Not for a rollback with data. */
+  /** It deploys only the services of the atomic `up` that has just failed. */
+  readonly undoesAtomicUp?: boolean;
+  /** The services of that deployment which keep their new images. Not for a rollback with data. */
   readonly keeps?: readonly string[];
 }
 

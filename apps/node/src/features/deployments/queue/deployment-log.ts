@@ -246,8 +246,13 @@ export class DeploymentLog {
 
   /** Returns the operations that delete a deployment and its program. */
   deletions(stored: StoredDeployment): RequestOp[] {
+    return [deleteOp(stored.key), this.programDeletion(stored)];
+  }
+
+  /** Returns the operation that deletes a deployment's program. */
+  programDeletion(stored: StoredDeployment): RequestOp {
     const { key, rangeEnd = key } = noneUnder(this.#prefix(stored));
-    return [deleteOp(stored.key), { type: "delete", request: { key, rangeEnd } }];
+    return { type: "delete", request: { key, rangeEnd } };
   }
 
   #prefix({ project, id }: StoredDeployment): string {

@@ -2,9 +2,10 @@ import type { DeploymentRecord } from "../records.js";
 
 /**
  * Tells whether a plain rollback undoes a deployment, if no later one is such a change. An `up`
- * counts unless it has succeeded without a revision, and a rollback once it is submitted.
+ * counts unless it has succeeded without a revision, and a rollback once it is submitted. The rollback
+ * of an atomic `up` is a part of that.
  */
-export function isUndoable({ action, phase, revision, tasks }: DeploymentRecord): boolean {
-  if (action === "rollback") return tasks !== undefined;
+export function isUndoable({ action, phase, revision, tasks, undoes }: DeploymentRecord): boolean {
+  if (action === "rollback") return tasks !== undefined && undoes === undefined;
   return action === "up" && (phase !== "done" || revision !== undefined);
 }

@@ -45,6 +45,8 @@ interface Mount extends Place {
 
 interface Container {
   readonly unit: string;
+  /** The unit whose file has it: its pod, or itself. */
+  readonly owner: string;
   /** The digest, so that a tag may move or be renamed. Without a pin, it is the reference. */
   readonly image: string;
   readonly isJob: boolean;
@@ -57,6 +59,12 @@ interface Container {
  * image, and jobs, because a migration runs before the service that needs it.
  */
 export function findNewerData(change: Return, known: Known): string | undefined {
+  const [path] = findUnitsOnNewerData(change, known).values();
+  return path;
+}
+
+/** Like {@link findNewerData}, and returns such a path for each of the `earlier` units that has one. */
+export function findUnitsOnNewerData(change: Return, known: Known): Map<string, string> {
   const map = new DataMap(known);
   const containersIn = (versions: readonly Version[]): Container[] =>
     versions.flatMap((version) => containersOf(version, map, known));
@@ -66,7 +74,7 @@ export function findNewerData(change: Return, known: Known): string | undefined 
   const outdated = earlier.filter(
     (old) => !newer.some(({ unit, image }) => unit === old.unit && image === old.image),
   );
-  if (outdated.length === 0) return undefined;
+  if (outdated.length === 0) return new Map();
 
   const changed = new Set([...earlier, ...newer].map(({ unit }) => unit));
   const others = containersIn(deployedVersions(known))
@@ -86,10 +94,14 @@ export function findNewerData(change: Return, known: Known): string | undefined 
     );
 
   // A service that only reads the files of a job has no data of its own.
-  return outdated
-    .flatMap(({ mounts }) => mounts)
-    .find((mount) => isWrittenBy(started, mount) || (mount.writable && isWrittenBy(others, mount)))
-    ?.destination;
+  const isNewer = (mount: Mount): boolean =>
+    isWrittenBy(started, mount) || (mount.writable && isWrittenBy(others, mount));
+  const paths = new Map<string, string>();
+  for (const { owner, mounts } of outdated) {
+    const mount = mounts.find(isNewer);
+    if (mount !== undefined) paths.getOrInsert(owner, mount.destination);
+  }
+  return paths;
 }
 
 /** Completes "it was not rolled back, because" for a result of {@link findNewerData}. */
@@ -125,6 +137,7 @@ function containersOf({ unit, file }: Version, map: DataMap, known: Known): Cont
     const reference = tryParseReference(image);
     return {
       unit: member.name.name,
+      owner: unit,
       image: (reference && digests.get(formatReference(reference))) ?? image,
       isJob: member.service?.type === "oneshot",
       mounts: [...mountsOf(member, map, known), ...ofPod],

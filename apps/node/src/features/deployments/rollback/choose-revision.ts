@@ -73,10 +73,9 @@ export function releaseBeforeFailure(history: History): StoredRevision | undefin
 function hasFailed({ revisions, lastChange }: History): boolean {
   // A restored cluster has revisions without their deployments.
   if (lastChange === undefined) return revisions.at(-1)?.outcome !== undefined;
-  // A later `up` may have adopted its revision.
+  // A rollout that the deployment did not wait for may have failed its revision afterwards.
   const own = revisions.find(({ revision }) => revision === lastChange.revision);
-  const wasAdopted = own !== undefined && own.outcome === undefined;
-  return lastChange.phase === "running" || (lastChange.phase !== "done" && !wasAdopted);
+  return lastChange.phase !== "done" || own?.outcome !== undefined;
 }
 
 function releasesBeforeFailure({ revisions, lastChange }: History): StoredRevision[] {

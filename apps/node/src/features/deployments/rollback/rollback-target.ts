@@ -46,7 +46,9 @@ export interface RollbackScope extends Partial<Omit<Selector, "units">> {
   readonly data?: boolean;
   /** It undoes an automatic update, and so deploys only the `attempted` services. */
   readonly isUnattended?: boolean;
-  /** The services whose tags stay at the images of that update. */
+  /** It undoes an atomic `up`, and so deploys only the `attempted` services. */
+  readonly undoesAtomicUp?: boolean;
+  /** The services that stay as that deployment has left them, with their tags. */
   readonly keeps?: readonly string[];
 }
 
@@ -77,7 +79,7 @@ export function rollbackTarget(
   const differing = changedServices(deployed, groups);
   const changed = differing.filter((service) => !skipped.includes(service));
   const notRestored = differing.filter((service) => skipped.includes(service));
-  const warnings = scope.isUnattended ? [] : notRestored.map(inactiveWarning);
+  const warnings = isUndo(scope) ? [] : notRestored.map(inactiveWarning);
   warnings.push(...editedMountWarnings(groups, deployed));
   if (changed.length === 0 && revision.ifUnchanged) warnings.push(revision.ifUnchanged);
 
@@ -107,7 +109,8 @@ export function rollbackTarget(
   // The planner removes only those of these that are not among `services`.
   const remove = deployed
     .map(({ service }) => service)
-    .filter((service) => !skipped.includes(service));
+    .filter((service) => !skipped.includes(service))
+    .filter((service) => !scope.undoesAtomicUp || scope.attempted?.includes(service));
   // With data, the checkpoint knows which containers ran.
   const stopped = scope.isUnattended && !scope.data ? stoppedContainers(units) : [];
   return {
@@ -134,6 +137,11 @@ function stoppedContainers(units: Project["units"]): string[] {
     .map(({ name }) => name);
 }
 
+/** Tells whether the cluster itself undoes one deployment. */
+function isUndo({ isUnattended, undoesAtomicUp }: RollbackScope): boolean {
+  return isUnattended === true || undoesAtomicUp === true;
+}
+
 function inactiveWarning(service: string): Warning {
   return harmless(`warning: ${service} is not restored, because its profile is not active`);
 }
@@ -142,11 +150,12 @@ function inactiveWarning(service: string): Warning {
 export function leftAlone(
   { project, units }: Project,
   revision: StoredRevision,
-  { profiles = [], attempted = [], isUnattended }: RollbackScope,
+  scope: RollbackScope,
   options: RollbackOptions,
 ): string[] {
   const { services } = specOf(project, revision, options);
-  if (isUnattended)
+  const { profiles = [], attempted = [] } = scope;
+  if (isUndo(scope))
     return services.flatMap(({ service }) => (attempted.includes(service) ? [] : service));
   const unchanged = unchangedServices(services, revision.groups, deployedGroups(project, options));
   return inactiveServices(services, { units, profiles, attempted }, unchanged);

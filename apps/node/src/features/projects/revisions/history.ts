@@ -76,7 +76,7 @@ export function withAccepted(history: History, request: RevisionRequest): Histor
   const afterSuccess = declarationAfter(statement, wanted, history);
   const revision: Revision = {
     revision: nextNumber(history),
-    ...origin,
+    ...withRestoredCommit(origin, history),
     deployment,
     statement,
     changed: changedServices(deployed, groups),
@@ -92,6 +92,13 @@ export function withAccepted(history: History, request: RevisionRequest): Histor
   const anticipated = withAnticipated(declaration, statement, history.revisions.at(-1)?.spec);
   const next = { ...history, declaration: withDeployed(anticipated, services, statement) };
   return withAdded(next, withResult(revision));
+}
+
+/** A rollback deploys the commit of the revision that it restores, for another reason. */
+function withRestoredCommit(origin: Origin, { revisions }: History): Origin {
+  const restored = revisions.find(({ revision }) => revision === origin.restores);
+  const { message: _, ...checkout } = restored?.provenance ?? {};
+  return checkout.commit === undefined ? origin : { ...origin, provenance: checkout };
 }
 
 function isNews(history: History, revision: Revision, request: RevisionRequest): boolean {

@@ -14,7 +14,7 @@ import {
 import { type UnitGroup, UnitGroupSchema } from "./deployed-state.js";
 
 /** Says who has asked for a revision, when and how. */
-export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at">;
+export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "provenance">;
 
 /** All services of a project at one time. */
 export interface ProjectContent extends Pick<ProjectRevision, "services"> {
@@ -89,6 +89,13 @@ export const RevisionSchema: v.GenericSchema<Revision> = fields({
   author: optional(v.string()),
   cause: v.string(),
   restores: optional(v.number()),
+  provenance: optional(
+    fields({
+      commit: optional(v.string()),
+      isDirty: optional(v.boolean()),
+      message: optional(v.string()),
+    }),
+  ),
   deployment: optional(v.string()),
   statement: optional(StatementSchema),
   changed: names,

@@ -24,6 +24,7 @@ import { servicesOfTasks } from "../../plan/task-services.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { lastWorkedOf } from "../../rollback/way-back.js";
 import { versionsOf } from "../../update/versions.js";
+import { checkAtomic } from "../check-atomic.js";
 import type { Parts } from "../parts.js";
 import { check, chooseTags, storeProgram } from "../prepare.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
@@ -39,6 +40,7 @@ export const upHandler: Handler<UnattendedUp> = {
     const promoted = await withPromotedImages(project, submitted.given, caller, parts);
     const command = { ...submitted, given: promoted };
     refuseOtherKind(project, command.given, parts);
+    checkAtomic(command.given, parts.view);
     const reading = await loadDeclaration(project, parts);
     const copy = await planCopy(project, command.given, caller, parts);
     const { request } = copy;
