@@ -47,6 +47,8 @@ export interface DeployErrorOptions extends ErrorOptions {
   readonly details?: readonly string[] | undefined;
   /** The last state of the deployment. */
   readonly deployment?: DeploymentInfo | undefined;
+  /** See {@link DeployError.rollback}. */
+  readonly rollback?: DeploymentInfo | undefined;
   /** See {@link DeployError.undone}. */
   readonly undone?: readonly Consequence[] | undefined;
 }
@@ -71,6 +73,8 @@ export class DeployError extends Error {
   readonly details: readonly string[];
   /** The last state of a deployment that was followed to its end, with each service's failure. */
   readonly deployment: DeploymentInfo | undefined;
+  /** The last state of the rollback that has followed an atomic deployment. `deployment.undo` says what it left out. */
+  readonly rollback: DeploymentInfo | undefined;
   /** With the code `left-undone`: the work that `accept` does not name. */
   readonly undone: readonly Consequence[];
 
@@ -82,6 +86,7 @@ export class DeployError extends Error {
     this.hint = options.hint;
     this.details = options.details ?? [];
     this.deployment = options.deployment;
+    this.rollback = options.rollback;
     this.undone = options.undone ?? [];
   }
 

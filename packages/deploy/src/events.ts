@@ -107,5 +107,5 @@ export type DeployEvent =
     }
   /** The Compose files are deployed. The call still rejects if no machine can serve their routes. */
   | { readonly type: "deployed"; readonly result: DeployResult }
-  /** The state of the deployment has changed. The last one has its outcome. */
+  /** The state of the deployment has changed. The last one has its outcome. The rollback of an atomic one follows, with another ID. */
   | { readonly type: "progress"; readonly deployment: DeploymentInfo };

@@ -23,6 +23,7 @@ export type {
   DeployOptions,
   LoadedProject,
   ObserveOptions,
+  ReleaseChoices,
   UpChoices,
 } from "./options.js";
 export type { LoadProject } from "./project/selection.js";

@@ -1,4 +1,4 @@
-import type { Consequence, CopyRequest, UpRequest } from "@flotilla/client";
+import type { Consequence, CopyRequest, Provenance, UpRequest } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { DeployEvent } from "./events.js";
 import type { LoadProject } from "./project/selection.js";
@@ -28,8 +28,21 @@ export interface ConsentOptions {
   readonly confirm?: ((consequences: readonly Consequence[]) => Promise<boolean>) | undefined;
 }
 
+/** The choices that Compose files and folders share. */
+export interface ReleaseChoices {
+  /**
+   * If a service fails, the cluster rolls all of them back, as far as their data allows (`--atomic`). The call
+   * rejects once that has ended. See `DeployError.rollback`.
+   */
+  readonly atomic?: boolean | undefined;
+  /** One line of at most 200 characters, which the revision keeps (`--message`). */
+  readonly message?: string | undefined;
+  /** The commit that the revision keeps. Default: what `git` says about the project's directory. `{}` keeps none. */
+  readonly checkout?: Pick<Provenance, "commit" | "isDirty"> | undefined;
+}
+
 /** How Compose files are deployed. Each names the option of `flotilla compose up` that it matches. */
-export interface UpChoices {
+export interface UpChoices extends ReleaseChoices {
   /** If true, builds images even if the cluster has them (`--build`). If false, builds none. */
   readonly build?: boolean | undefined;
   /** Overrides each service's `pull_policy` (`--pull`). */

@@ -36,6 +36,8 @@ interface DeployOptions extends GivenWaitOptions {
   readonly revert?: boolean;
   readonly startFirst?: boolean;
   readonly checkpoint?: boolean;
+  readonly atomic?: boolean;
+  readonly message?: string;
 }
 
 type Optional = "surge" | "forceRevert";
@@ -65,6 +67,8 @@ export function addRollouts(program: Command, context: (command: Command) => Con
       "if a unit fails, roll back even onto data that its new image could write to",
     )
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
+    .option("--atomic", "if any unit of a folder fails, roll all back, as far as their data allows")
+    .option("-m, --message <text>", "describe a folder's revision in compose history")
     .option("--checkpoint", "keep a folder's data first, for compose rollback --data")
     .option("--no-checkpoint", "take no checkpoint of a folder's data, even before a new image")
     .addOption(formatOption())
@@ -165,7 +169,9 @@ function historyText(revisions: readonly RolloutRevision[]): string {
 async function deploy(context: Context, file: string, options: DeployOptions): Promise<void> {
   const folder = await folderArgument(context.api, "deploy", [file]);
   if (folder !== undefined) return deployDirectory(context, folder, options);
-  if (options.checkpoint) throw new CliError("--checkpoint needs a folder", { exitCode: 2 });
+  for (const name of ["checkpoint", "atomic", "message"] as const) {
+    if (options[name]) throw new CliError(`--${name} needs a folder`, { exitCode: 2 });
+  }
 
   const unit = unitArgument(podPathOf(file) ?? file);
   const content = readDeployedFile(unit);
@@ -195,7 +201,10 @@ async function deployDirectory(
   }
 
   const { healthyMs, deadlineMs, revert, forceRevert } = strategy;
-  const settings = { healthyMs, deadlineMs, revert, forceRevert, checkpoint: options.checkpoint };
+  const { checkpoint, atomic, message } = options;
+  if (atomic && !revert)
+    throw new CliError("--atomic cannot be used with --no-revert", { exitCode: 2 });
+  const settings = { healthyMs, deadlineMs, revert, forceRevert, checkpoint, atomic, message };
   const { deployFolder } = await import("../unit-actions/folder/deploy.js");
   return withOutcomes(context, (own) =>
     deployFolder(own, folder, { ...waitOptions(options), ...settings, verb: "deploy" }),

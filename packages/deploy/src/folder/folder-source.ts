@@ -1,5 +1,8 @@
 // A folder of units as a source of the pipeline.
+
 import type { DesiredState, PlanRequest, PlanResult, UpRequest } from "@flotilla/client";
+import type { ReleaseChoices } from "../options.js";
+import { releaseFields } from "../pipeline/release.js";
 import type { PlanContext, Proposal, Source } from "../pipeline/source.js";
 import { requireSupported } from "../supported-cluster.js";
 import { asProjectPlan, type ProjectPlan } from "../up/project-plan.js";
@@ -10,7 +13,7 @@ import { placementRequest, refuseEdits, refuseStranded } from "./refusals.js";
 import { DEPLOY, deployRequest, startRequest } from "./request.js";
 
 /** How a folder is deployed. Each names the option of `flotilla deploy` that it matches. */
-export interface FolderChoices {
+export interface FolderChoices extends ReleaseChoices {
   /** The folder. Its name is the project's. */
   readonly directory: string;
   /**
@@ -66,13 +69,14 @@ async function propose(context: PlanContext, choices: FolderChoices): Promise<Fo
   const placement = { request: simulated, result: await api.plan(simulated) };
   if (!context.isDryRun) refuseStranded(directory, prepared, placement.result);
 
-  const request = requestOf(prepared, choices);
+  const request = { ...requestOf(prepared, choices), ...releaseFields(choices) };
   const plan = await planOf(context, directory, prepared, request);
   await context.report({ type: "planned", plan, details: { rows: prepared.pathRows } });
   return {
     plan,
     placement,
     request,
+    release: choices,
     consequences: plan.consequences,
     upload: { reservation: { folder: true }, send: ({ signal }) => prepared.provide(signal) },
     // Only the submission looks up the images' tags, so its plan has all warnings.

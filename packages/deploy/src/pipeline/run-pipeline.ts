@@ -5,6 +5,7 @@ import { isActiveDeployment, isOvertaken, QueueTicket } from "@flotilla/client/i
 import { abortable } from "@flotilla/internal";
 import { callOptions, type UpContext } from "../context.js";
 import { followToEnd } from "./follow.js";
+import { withProvenance } from "./release.js";
 import { reportFailure } from "./report-failure.js";
 import { reserve } from "./reservation.js";
 import type { Proposal, Source, Upload } from "./source.js";
@@ -107,9 +108,16 @@ async function attempt<Proposed extends Proposal>(
   await proposal.onAccepted?.();
   if (proposal.isUpToDate) return { proposal };
 
-  const { request, expected, upload } = proposal;
+  const { expected, upload } = proposal;
+  const request = await abortable(
+    withProvenance(context, proposal.request, proposal.release),
+    context.signal,
+  );
   if (upload !== undefined) {
-    return { proposal, submitted: await uploadAndSubmit(turn, proposal, upload, after) };
+    return {
+      proposal,
+      submitted: await uploadAndSubmit(turn, { request, expected }, upload, after),
+    };
   }
   const conditions = { ...(after !== undefined && { after }), ...(expected && { expected }) };
   try {

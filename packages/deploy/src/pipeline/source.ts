@@ -6,6 +6,7 @@ import type {
   SubmittedDeployment,
 } from "@flotilla/client";
 import type { UpContext } from "../context.js";
+import type { Release } from "./release.js";
 
 /**
  * Something that can be deployed. It does all of its work in these methods, so that the pipeline sees
@@ -40,6 +41,8 @@ export interface Proposal {
   readonly expected?: string | undefined;
   /** The caller must accept these before anything is sent. */
   readonly consequences?: readonly Consequence[] | undefined;
+  /** Present if the request comes from files. Their commit is read only if it is submitted. */
+  readonly release?: Release;
   /** There is nothing to submit. */
   readonly isUpToDate?: boolean;
   /** Absent if the cluster has all that the request needs. */

@@ -75,6 +75,7 @@ async function propose(
     settings,
     endpointState,
     request,
+    release: { ...settings, directory: read.project.directory },
     consequences: plan.consequences,
     isUpToDate: planned.isSettled && !needsPreparation(plan),
     upload: uploadOf(planned, settings),

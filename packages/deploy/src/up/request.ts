@@ -1,6 +1,7 @@
 import type { DeclaredHostConfig, UpRequest, WantedService } from "@flotilla/client";
 import { managerWithout } from "@flotilla/client/internal";
 import type { Service } from "@flotilla/compose";
+import { releaseFields } from "../pipeline/release.js";
 import { resourcesOf } from "../project/ownership.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
 import type { ReadProject } from "./read-project.js";
@@ -25,6 +26,7 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,
     ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
+    ...releaseFields(settings),
     ...(settings.leaveOut && { leaveOut: settings.leaveOut }),
     ...(settings.imagesFrom !== undefined && { imagesFrom: settings.imagesFrom }),
     ...settings.limits,

@@ -1,3 +1,4 @@
+import { ClientError } from "@flotilla/client";
 import { expect, it, vi } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { update } from "./update.js";
@@ -5,7 +6,7 @@ import { update } from "./update.js";
 const TAG = "registry.example/app:1";
 const [OLD, NEW] = ["1", "2"].map((digit) => `sha256:${digit.repeat(64)}`);
 
-async function run(options, facts = {}) {
+async function run(options, facts = {}, refusesRollback = false) {
   const image = {
     reference: TAG,
     services: ["web"],
@@ -29,7 +30,10 @@ async function run(options, facts = {}) {
     list: async () => [],
     prepare: async () => deployment,
     checkImages: async () => [image],
-    plan: vi.fn(async () => plan),
+    plan: vi.fn(async (_project, { action }) => {
+      if (refusesRollback && action === "rollback") throw new ClientError("project-conflict", "no");
+      return plan;
+    }),
     submit: vi.fn(async () => ({ deployment, plan })),
     follow: () => [deployment],
   };
@@ -64,4 +68,9 @@ it("offers its own checkpoint, and with a date the one from before an earlier fa
   expect(text).toContain(
     "since Tue 2030-01-01 00:00:00 UTC: flotilla compose -p shop rollback --data 1",
   );
+});
+
+it("offers no rollback that the cluster would refuse", async () => {
+  const { printed } = await run({ checkpoint: false }, {}, true);
+  expect(printed.join("\n")).toMatch(/Project shop is updated\.$/);
 });

@@ -1,14 +1,13 @@
-import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
+import type { ImageCheck } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { type DeployEvent, type ProjectPlan, updateProject } from "@flotilla/deploy";
 import { familiarReference, parseReference } from "@flotilla/image/reference";
-import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
 import { printDeployment } from "../../projects/deployment/print-deployment.js";
-import { earlierUndoText, undoCommand } from "../../projects/deployment/undo-command.js";
+import { undoLines } from "../../projects/deployment/undo-command.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose update`. */
@@ -43,7 +42,11 @@ export async function update(
     return output.show({ project, images, plan }, () => "");
   }
   const { revision, checkpointOf } = deployment;
-  await output.show({ project, images, revision, checkpointOf }, () => doneText(deployment));
+  const lines = [
+    `Project ${project} is updated.`,
+    ...(await undoLines(context, deployment, "To undo it")),
+  ];
+  await output.show({ project, images, revision, checkpointOf }, () => `${lines.join("\n")}\n`);
 }
 
 /** Prints the checked images, and the plan. */
@@ -81,16 +84,6 @@ function restartsText({ services, updates = [] }: ProjectPlan): string {
     .filter(({ service, action }) => action !== "none" && !updated.includes(service))
     .map(({ service }) => service);
   return names.length === 0 ? "" : `Also restarts: ${printable(names.join(", "))}\n`;
-}
-
-function doneText(deployment: DeploymentInfo): string {
-  const { project } = deployment;
-  const lines = [`Project ${project} is updated.`];
-  const own = ownUndoOf(deployment);
-  if (own) lines.push(`To undo it: ${undoCommand(project, own)}`);
-  const undo = undoOf(deployment);
-  if (undo?.includesEarlier) lines.push(earlierUndoText(project, undo));
-  return `${lines.join("\n")}\n`;
 }
 
 function shortDigest(digest: string): string {

@@ -1,12 +1,12 @@
 import type { DeploymentFailure, DeploymentInfo } from "@flotilla/client";
 import { withComposeNames } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
-import { undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { CliError, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { atomicLines } from "./atomic-lines.js";
 import { lastLines } from "./last-lines.js";
-import { checkpointUndoHint, earlierUndoText } from "./undo-command.js";
+import { checkpointUndoHint, earlierUndoLines } from "./undo-command.js";
 import { versionLines } from "./version-lines.js";
 
 /** The exit code of timeout(1). */
@@ -20,10 +20,16 @@ export async function explainFailure(
   context: Context,
   deployment: DeploymentInfo,
   editedPaths?: ReadonlyMap<string, readonly string[]>,
+  rollback?: DeploymentInfo,
 ): Promise<CliError | undefined> {
   const { services } = deployment;
   // A failure of the checkpoint, copy or restore comes before any change to a service.
-  if (deployment.data !== "failed") printOutcome(context, deployment);
+  if (deployment.data !== "failed") {
+    // The versions are those that the last change has left.
+    printOutcome(context, rollback?.revision === undefined ? deployment : rollback);
+    for (const line of await earlierUndoLines(context, deployment)) context.note(line);
+  }
+  for (const line of atomicLines(deployment, rollback)) context.note(line);
 
   const failures = services.flatMap(({ service, failure }) =>
     failure ? withEditedPaths(failure, editedPaths?.get(service)) : [],
@@ -58,9 +64,9 @@ function withEditedPaths(
   return { ...failure, details: [...details, ...notes], hint: hint ? `${fix}; ${hint}` : fix };
 }
 
-/** Prints the skipped services, the versions that run now, and the way back from an earlier failure. */
+/** Prints the skipped services, and the versions that run now. */
 function printOutcome({ note }: Context, deployment: DeploymentInfo): void {
-  const { project, action, services } = deployment;
+  const { action, services } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
     .filter((progress) => progress.action !== "remove" || action !== "up")
@@ -71,9 +77,6 @@ function printOutcome({ note }: Context, deployment: DeploymentInfo): void {
   }
 
   for (const line of versionLines(deployment)) note(line);
-
-  const undo = undoOf(deployment);
-  if (undo?.includesEarlier) note(earlierUndoText(project, undo));
 }
 
 /** Turns a failure into an error that includes the last journal lines of the failed unit. */

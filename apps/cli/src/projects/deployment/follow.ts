@@ -52,7 +52,9 @@ export async function followWork(
 export class ProgressPrinter implements Disposable {
   readonly #context: Context;
   readonly #followed: Followed;
-  readonly #lines: ProgressLines;
+  #lines: ProgressLines;
+  /** The deployment whose progress it prints. The rollback of an atomic one follows it. */
+  #id: string;
   readonly #interruption: Disposable;
 
   constructor(context: Context, followed: Followed) {
@@ -61,6 +63,7 @@ export class ProgressPrinter implements Disposable {
     this.#context = context;
     this.#followed = followed;
     this.#lines = new ProgressLines(followed);
+    this.#id = followed.deployment.id;
     this.#interruption = onInterrupt(() => {
       note("Interrupted. The cluster continues the deployment.");
       note(`  hint: flotilla compose -p ${project} follow shows its progress`);
@@ -70,10 +73,15 @@ export class ProgressPrinter implements Disposable {
 
   /** Prints what has changed since the previous state. */
   async print(state: DeploymentInfo): Promise<void> {
+    if (state.id !== this.#id) {
+      this.#id = state.id;
+      this.#lines = new ProgressLines({ deployment: state });
+      await this.#context.output.say("Rolling back, because the deployment is atomic\n");
+    }
     for (const line of this.#lines.next(state)) {
       await printProgress(this.#context, line);
     }
-    const undo = checkpointUndoText(state);
+    const undo = await checkpointUndoText(this.#context, state);
     if (undo) await this.#context.output.say(undo);
   }
 
@@ -83,7 +91,8 @@ export class ProgressPrinter implements Disposable {
     if (error.code === "left-undone") throw fromDeployError(error);
     const { editedPaths } = this.#followed;
     throw (
-      (await explainFailure(this.#context, error.deployment, editedPaths)) ?? fromDeployError(error)
+      (await explainFailure(this.#context, error.deployment, editedPaths, error.rollback)) ??
+      fromDeployError(error)
     );
   }
 

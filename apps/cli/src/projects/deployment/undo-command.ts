@@ -5,29 +5,71 @@ import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
 
 /** Returns the command for a rollback. */
-export function undoCommand(project: string, { revision, dataAt }: Undo): string {
+function undoCommand(project: string, { revision, dataAt }: Undo): string {
   const option = dataAt === undefined ? "" : "--data ";
   return `flotilla compose -p ${project} rollback ${option}${revision}`;
 }
 
-/** Offers a rollback that also undoes an earlier deployment, and says which writes it discards. */
-export function earlierUndoText(project: string, undo: Undo): string {
+/** Returns a line that offers a rollback, or none if its planner refuses it. */
+async function offer(
+  { api }: Context,
+  project: string,
+  undo: Undo,
+  purpose: string,
+): Promise<string[]> {
+  const { revision, dataAt } = undo;
+  const request = {
+    action: "rollback",
+    revision,
+    ...(dataAt !== undefined && { data: true }),
+  } as const;
+  try {
+    const { consequences = [] } = await api.deployments.plan(project, request);
+    return consequences.length > 0 ? [] : [`${purpose}: ${undoCommand(project, undo)}`];
+  } catch (error) {
+    if (!ClientError.is(error)) throw error;
+    return [];
+  }
+}
+
+/** Offers the rollback that also undoes an earlier deployment, and says which writes it discards. */
+export async function earlierUndoLines(
+  context: Context,
+  deployment: DeploymentInfo,
+): Promise<string[]> {
+  const undo = undoOf(deployment);
+  if (!undo?.includesEarlier) return [];
   const { dataAt } = undo;
   const loss =
     dataAt === undefined ? "" : `, and discard the data written since ${longTime(dataAt)}`;
-  return `To also undo the earlier failed deployment${loss}: ${undoCommand(project, undo)}`;
+  return offer(
+    context,
+    deployment.project,
+    undo,
+    `To also undo the earlier failed deployment${loss}`,
+  );
+}
+
+/** Offers the rollbacks that undo a deployment which has succeeded. `purpose` introduces its own. */
+export async function undoLines(
+  context: Context,
+  deployment: DeploymentInfo,
+  purpose: string,
+): Promise<string[]> {
+  const own = ownUndoOf(deployment);
+  const lines = own ? await offer(context, deployment.project, own, purpose) : [];
+  return [...lines, ...(await earlierUndoLines(context, deployment))];
 }
 
 /** Returns the lines that offer to undo an `up` which has succeeded after a checkpoint. An update prints its own. */
-export function checkpointUndoText(deployment: DeploymentInfo): string {
-  const { project, action, phase, updates } = deployment;
-  const own = undoWithData(deployment);
-  if (own === undefined || action !== "up" || phase !== "done" || updates) return "";
-
-  const lines = [`To undo this up, with its data: ${undoCommand(project, own)}`];
-  const undo = undoOf(deployment);
-  if (undo?.includesEarlier) lines.push(earlierUndoText(project, undo));
-  return `${lines.join("\n")}\n`;
+export async function checkpointUndoText(
+  context: Context,
+  deployment: DeploymentInfo,
+): Promise<string> {
+  const { action, phase, updates } = deployment;
+  if (!undoWithData(deployment) || action !== "up" || phase !== "done" || updates) return "";
+  const lines = await undoLines(context, deployment, "To undo this up, with its data");
+  return lines.map((line) => `${line}\n`).join("");
 }
 
 /** Returns the last hint of a deployment that has failed after its checkpoint. It has the cluster plan the rollback. */

@@ -45,7 +45,8 @@ export function foregroundOption(options: UpOptions): string | undefined {
 /** Applies `FLOTILLA_WAIT`, unless the command line says whether to wait. */
 export function withWaitSetting(options: UpOptions, environment: Environment): UpOptions {
   const setting = environment["FLOTILLA_WAIT"];
-  const isDecided = options.wait !== undefined || foregroundOption(options) !== undefined;
+  const isDecided =
+    options.wait !== undefined || options.atomic || foregroundOption(options) !== undefined;
   if (!setting || isDecided) return options;
   return { ...options, wait: boolean("FLOTILLA_WAIT", setting) };
 }
@@ -57,6 +58,10 @@ export function checkOptions(options: UpOptions): { deadlineMs?: number; stopTim
   const pairs = [
     [foreground, (detach && "--detach") || (wait && "--wait") || (start === false && "--no-start")],
     [foreground, wait === false && "--no-wait"],
+    [
+      options.atomic && "--atomic",
+      foreground || (wait === false && "--no-wait") || (start === false && "--no-start"),
+    ],
     [forceRecreate && "--force-recreate", recreate === false && "--no-recreate"],
     [options.imagesFrom && "--images-from", options.build && "--build"],
     [options.imagesFrom && "--images-from", options.pull === "always" && "--pull always"],

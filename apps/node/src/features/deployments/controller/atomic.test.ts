@@ -27,6 +27,7 @@ async function failAtomically(world, services, more = {}) {
 
 async function withNewImage(services) {
   const world = await startWorld();
+  await world.put("volume", "shop_data", { machine: "m1", machineName: "m1", id: "0".repeat(16) });
   await world.up(services);
   world.tags.base = digestOf("2");
   await world.put("image", world.tags.base, { platforms: [], size: 1 });

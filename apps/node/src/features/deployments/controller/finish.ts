@@ -98,7 +98,11 @@ export async function finishDeployment(
   const writer = new ProgressWriter(options, leadership);
   const withdrawals = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
   const news = newsOf(project, { ...record, ...change });
-  const outcomeWrites = [...history.success, ...(news ? announce(options, news) : []), ...(planned?.writes ?? [])];
+  const outcomeWrites = [
+    ...history.success,
+    ...(news ? announce(options, news) : []),
+    ...(planned?.writes ?? []),
+  ];
   // Only the last write is certain to be in the transaction of the outcome.
   const writes = { compare: history.compare, writes: [...withdrawals, outcomeWrites] };
   const written =

@@ -55,7 +55,8 @@ export async function recordFor(
   const another = `choose a new name, as in flotilla compose -p ${from}-try up --from ${from}`;
   if (project === from) refuse("it is the same project", another);
   if (isFolderProject(from, options)) {
-    const hint = `to try a change, run flotilla deploy --checkpoint on the folder; flotilla compose -p ${from} rollback --data undoes it`;
+    const hint =
+      "to be able to undo a change with its data, run flotilla deploy --checkpoint on the folder";
     refuse("a folder of units cannot be copied", hint);
   }
   if (options.ownership.copy(from)?.from === project) {
