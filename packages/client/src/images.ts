@@ -239,5 +239,7 @@ export async function readOutcome<T, E = ImageProgress>(
     }
     await onProgress?.(event as E);
   }
-  throw new ClientError("unreachable", "the connection closed before the operation finished");
+  throw new ClientError("unreachable", "the connection closed before the operation finished", {
+    reason: "connection-lost",
+  });
 }

@@ -36,7 +36,7 @@ export { withJournalEvent } from "./journal-events.js";
 export { readLineBatches, readLines } from "./lines.js";
 export { managerWithout } from "./managers.js";
 export { oneOffSection } from "./one-offs.js";
-export { withRetries } from "./outages.js";
+export { repeatIfInterrupted, withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { isActiveRollout } from "./rollouts.js";
 export { type MountingUnit, secondWriter } from "./second-writer.js";

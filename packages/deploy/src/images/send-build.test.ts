@@ -17,7 +17,8 @@ async function uploads(refuse, body = {}, content = "FROM scratch\nCOPY . /") {
     refuse(contextCache);
   };
   const api = { images: { build } };
-  const options = { body, source, environment: { HOME }, progress: { count: (tar) => tar } };
+  const progress = { count: (tar) => tar, onProgress: () => kinds.push("notice") };
+  const options = { body, source, environment: { HOME }, progress };
   await sendBuild(api, options);
   await sendBuild(api, options);
   return kinds;
@@ -41,4 +42,19 @@ it("sends the paths that the Dockerfile does not name if the builder needs them"
   };
   const kinds = await uploads(refuse, {}, "FROM base\nCOPY a /");
   expect(kinds).toEqual(["partial", "kept", "partial", "kept"]);
+});
+
+it("builds again once the cluster is back, but only if the connection was lost", async () => {
+  const failures = [
+    new ClientError("unreachable", "lost", { reason: "connection-lost" }),
+    new ClientError("unreachable", "refused"),
+  ];
+  function refuse() {
+    if (failures.length > 0) throw failures.shift();
+  }
+  const kinds = await uploads(refuse, { noCache: true });
+  expect(kinds).toEqual(["kept", "notice", "kept", "kept", "kept"]);
+
+  failures.push(new ClientError("unreachable", "refused"));
+  await expect(uploads(refuse)).rejects.toThrow("refused");
 });

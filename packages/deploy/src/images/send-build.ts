@@ -3,13 +3,14 @@ import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { type Client, ClientError, type ImageInfo, type PostBuild } from "@flotilla/client";
+import { repeatIfInterrupted } from "@flotilla/client/internal";
 import {
   type LocalContextOptions,
   packChanges,
   type UploadedContext,
 } from "@flotilla/image/build/context";
 import { replaceFile } from "@flotilla/internal/node";
-import type { Environment } from "../context.js";
+import { callOptions, type Environment } from "../context.js";
 import type { TransferObserver } from "../transfer.js";
 
 /** The builder keeps an unused context for as long. */
@@ -28,7 +29,10 @@ export interface LocalBuild {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Builds an image, and sends only the files that have changed since the last build of its context. */
+/**
+ * Builds an image, and sends only the files that have changed since the last build of its context. A build
+ * ends with its connection, so it is repeated if that is lost. Its finished steps are in the cache.
+ */
 export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageInfo[]> {
   const { body, source, environment, progress, project, deployment, signal } = build;
   const options = {
@@ -60,7 +64,14 @@ export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageIn
       await saved;
     }
   }
-  return sendChanges(body.noCache ? undefined : await readRecord(file), true);
+  let attempts = 0;
+  async function attempt(): Promise<ImageInfo[]> {
+    if (++attempts === 2) {
+      await progress.onProgress({ type: "status", text: "Lost the connection; building again" });
+    }
+    return sendChanges(body.noCache ? undefined : await readRecord(file), true);
+  }
+  return repeatIfInterrupted(attempt, callOptions({ signal }));
 }
 
 function recordPath(source: LocalContextOptions, environment: Environment): string {

@@ -10,6 +10,7 @@ import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
+import { explainLostRestore, withResult } from "./reconnect.js";
 import {
   type Environment,
   parseRetention,
@@ -62,19 +63,21 @@ export async function configure(
 
 /** `flotilla backup run`. */
 export async function run(
-  { api, output }: Context,
+  { api, note, output }: Context,
   options: Quiet & { readonly moved?: string },
 ): Promise<void> {
   const { moved } = options;
   using progress = new TransferProgress(process.stderr, options);
   const request = { onProgress: progress.onProgress, ...(moved !== undefined && { moved }) };
-  await output.show(await api.backups.run(request), () => "The backup is complete\n");
+  const result = await withResult({ api, note }, "backup", () => api.backups.run(request));
+  await output.show(result, () => "The backup is complete\n");
 }
 
 /** `flotilla backup verify`. */
-export async function verify({ api, output }: Context, options: Quiet): Promise<void> {
+export async function verify({ api, note, output }: Context, options: Quiet): Promise<void> {
   using progress = new TransferProgress(process.stderr, options);
-  await output.show(await api.backups.verify(progress), () => "All data is intact\n");
+  const result = await withResult({ api, note }, "verify", () => api.backups.verify(progress));
+  await output.show(result, () => "All data is intact\n");
 }
 
 /** `flotilla backup status`. */
@@ -117,7 +120,8 @@ export async function restore(
       note("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
       note("  hint: flotilla backup status shows it until it has ended");
     });
-    return await api.backups.restore({ ...request, ...acceptance }, progress);
+    const restoring = api.backups.restore({ ...request, ...acceptance }, progress);
+    return await restoring.catch((error: unknown) => explainLostRestore({ api, note }, error));
   });
   await output.show(restored, restoredText);
   if (restored.some(({ missing }) => missing)) {
