@@ -76,7 +76,7 @@ it("describes every module in the README", () => {
 
 /** The files of `@flotilla/deploy` that queue, reserve, upload, submit or follow a deployment. */
 const DEPLOYING =
-  /\/(?:pipeline\/(?!require-done)|up\/(?:plan|upload|conclude)\.js|[\w/-]*-source\.js)/;
+  /pipeline\/(?!require-done)|up\/(?:plan|upload|conclude)\.js|(?:compose|folder|update)-source/;
 
 it("deploys only through the public API of @flotilla/deploy", () => {
   const internals = ["internal", "light", "units"].flatMap((entry) => {
@@ -84,8 +84,7 @@ it("deploys only through the public API of @flotilla/deploy", () => {
     return text.match(/(?<=from ")[^"]+/g);
   });
   expect(internals.length).toBeGreaterThan(10);
-  const reading = ["./source/read-source.js", "./unit-files/unit-source.js"];
-  expect(internals.filter((path) => DEPLOYING.test(path) && !reading.includes(path))).toEqual([]);
+  expect(internals.filter((path) => DEPLOYING.test(path))).toEqual([]);
 
   const ownSteps = /\bQueueTicket\b|deployments\s*\.(?:submit|prepare|start|follow|awaitTurn)\(/;
   expect(sources.filter((file) => ownSteps.test(read(file)))).toEqual([]);
