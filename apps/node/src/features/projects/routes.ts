@@ -107,7 +107,7 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
           nameOf(call),
           checked(RevisionNumber, call.parameters["revision"]),
         ];
-        const groups = groupsOfRevision(project, await revisions.known(project), number);
+        const groups = groupsOfRevision(project, await revisions.all(project), number);
         const files = groups.map(({ name, service, content }) => ({
           unit: name,
           service,
@@ -122,7 +122,7 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       async (call) => {
         const [from, to] = [numberOption(call.query, "from"), numberOption(call.query, "to")];
         const name = nameOf(call);
-        const known = await revisions.known(name);
+        const known = await revisions.all(name);
         // Without `from`, the question is what one revision has asked for, even if that was reverted.
         const asked = from === undefined ? (to ?? known.at(-1)?.revision) : undefined;
         const kept = known.map((one) => (one.revision === asked ? one.requested : one));

@@ -72,7 +72,7 @@ describe("the source of a project", () => {
     expect([await textOf(world), await storedCount(world)]).toEqual(["good", 2]);
 
     await world.up([db(1), web(2, { act: "fail" })], from("half"));
-    expect(await history(world)).toEqual(["good", "good", "half"]);
+    expect(await history(world)).toEqual(["good", "half"]);
   });
 
   it("gets no edit from an up that leaves services out and changes none", async () => {

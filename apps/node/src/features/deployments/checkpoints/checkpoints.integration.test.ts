@@ -304,7 +304,8 @@ describe("a rollback with data", () => {
         thrice("two"),
         [],
       ]);
-      expect(await world.history()).toEqual(["1 checkpoint", "2"]);
+      expect((await world.history()).slice(0, 2)).toEqual(["1 checkpoint", "2"]);
+      expect((await world.revisions.deployed("shop")).revision).toBe(2);
     },
   );
 });

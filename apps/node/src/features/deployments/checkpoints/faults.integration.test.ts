@@ -46,7 +46,7 @@ describe.each(Object.entries(FAULTS))("if %s", { timeout: 120_000 }, (name, faul
     const seen = new Set();
     for (let moment = 0, version = 1; ; moment++) {
       world.write(`before ${moment}`);
-      const [files, history] = [world.files(), await world.history()];
+      const [files, revisions] = [world.files(), await world.revisions.stored("shop")];
       const services = [...shop(version + 1), service(`new${moment}`, { replicas: 0 })];
       const { wasDisturbed, phase, failure, checkpointOf } = await disturbed(
         world,
@@ -57,10 +57,10 @@ describe.each(Object.entries(FAULTS))("if %s", { timeout: 120_000 }, (name, faul
       if (!wasDisturbed) break;
       seen.add(phase);
       if (phase === "failed") {
-        expect([failure.code, world.files(), await world.history()]).toEqual([
+        expect([failure.code, world.files(), await world.revisions.stored("shop")]).toEqual([
           "checkpoint-failed",
           files,
-          history,
+          revisions,
         ]);
         continue;
       }

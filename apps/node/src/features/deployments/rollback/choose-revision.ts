@@ -39,7 +39,7 @@ export async function findRevision(
   number: number,
   { revisions }: Pick<Projects, "revisions">,
 ): Promise<StoredRevision> {
-  const found = (await revisions.known(project)).find(({ revision }) => revision === number);
+  const found = await revisions.get(project, number);
   if (found !== undefined) return found;
   throw refusal(project, `project ${project} has no revision ${number}`);
 }

@@ -10,7 +10,7 @@ import { parseUnit } from "../../../state/units/unit-models.js";
 import { importServices } from "../declaration/from-units.js";
 import type { DeclarationRecord } from "../declaration/records.js";
 import { concluded, withDeployed } from "../declaration/transitions.js";
-import { contentOf, servicesIn, withResult } from "../revisions/content.js";
+import { contentOf, inEffect, servicesIn, withResult } from "../revisions/content.js";
 import { changedServices, type UnitGroup } from "../revisions/deployed-state.js";
 import {
   type EndingOf,
@@ -57,7 +57,7 @@ function importedDeclaration(
 ): History["declaration"] {
   const { declaration: known, pending } = splitPending(before);
   // A stored declaration has everything that a revision with a `spec` has.
-  const missed = revisions.filter(
+  const missed = inEffect(revisions).filter(
     (one) => !isOpen(one) && (!stored || (!one.spec && one.revision > stored.revision)),
   );
   let declaration = withRevisions(project, known, missed);
@@ -94,7 +94,7 @@ export function withUnrecordedUnits(
 ): History {
   const { project, deployed, running, revisions, checkpoints } = history;
   const { deployment: announced } = oldFieldsOf(history.record);
-  const newest = revisions.at(-1);
+  const newest = inEffect(revisions).at(-1);
   const changed = changedServices(announced?.isDown ? [] : (newest?.groups ?? []), deployed);
 
   // After the first import, neither a removed unit nor an autoscaler makes a revision.

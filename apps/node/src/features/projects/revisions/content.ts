@@ -55,10 +55,15 @@ export function deviationFrom(requested: Revision, left: ProjectContent): Deviat
   };
 }
 
+/** Leaves out the revisions that have had no effect. Only a project's history shows those. */
+export function inEffect(revisions: readonly StoredRevision[]): StoredRevision[] {
+  return revisions.filter(({ result }) => !result?.isVoid);
+}
+
 /** Joins a revision with its result. */
 export function withResult(requested: Revision, result?: RevisionResult): StoredRevision {
   const { deployment: _deployment, statement: _statement, spec, ...revision } = requested;
-  const { at: _at, deviation, ...ending } = result ?? {};
+  const { at: _at, isVoid: _isVoid, deviation, ...ending } = result ?? {};
   const joined = { ...revision, ...ending, requested, ...(result && { result }) };
   if (deviation === undefined) return { ...joined, ...(spec && { spec }) };
 

@@ -49,6 +49,16 @@ it("fails a revision whose rollout is reverted after its deployment has ended", 
     { revision: 2, outcome: "failed", reverted: ["web"] },
   ]);
   expect(declarationOf("shop", world).applied.services[0].mounts).toEqual([]);
+  expect((await world.plan({ action: "rollback" })).restores).toBe(1);
+});
+
+it("lists a revision that has left no change, and continues the one before", async () => {
+  const world = await startWorld();
+  await world.up([web(1)]);
+  await world.up([web(2, { act: "fail" })]);
+  expect((await world.revisions.list("shop"))[1]).toMatchObject({ reverted: ["web"] });
+  expect((await world.revisions.deployed("shop")).revision).toBe(1);
+  expect((await world.up([web(1)])).revision).toBeUndefined();
 });
 
 it("makes no revision for a removed service, or for an unchanged up", async () => {

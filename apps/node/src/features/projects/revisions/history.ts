@@ -13,7 +13,7 @@ import type { ProjectRecord } from "../records.js";
 import type { Verdicts } from "../verdicts/records.js";
 import { withNewVersions } from "../verdicts/transitions.js";
 import { versionId } from "../verdicts/versions.js";
-import { contentOf, deviationFrom, servicesIn, withResult } from "./content.js";
+import { contentOf, deviationFrom, inEffect, servicesIn, withResult } from "./content.js";
 import { changedServices, type UnitGroup } from "./deployed-state.js";
 import type { Ending, Origin, Revision, StoredRevision } from "./records.js";
 import { fitsInStore } from "./revision-store.js";
@@ -89,7 +89,8 @@ export function withAccepted(history: History, request: RevisionRequest): Histor
   const declared = new Set(declaration.applied.services.map(({ service }) => service));
   const added = wanted.filter(({ spec }) => !declared.has(spec.service));
   const services = [...importServices(project, deployed), ...added];
-  const anticipated = withAnticipated(declaration, statement, history.revisions.at(-1)?.spec);
+  const { spec: present } = inEffect(history.revisions).at(-1) ?? {};
+  const anticipated = withAnticipated(declaration, statement, present);
   const next = { ...history, declaration: withDeployed(anticipated, services, statement) };
   return withAdded(next, withResult(revision));
 }
@@ -103,7 +104,7 @@ function withRestoredCommit(origin: Origin, { revisions }: History): Origin {
 
 function isNews(history: History, revision: Revision, request: RevisionRequest): boolean {
   const { project, declaration, deployed, revisions, checkpoints } = history;
-  const newest = revisions.at(-1);
+  const newest = inEffect(revisions).at(-1);
   if (revision.groups.length === 0) return false;
   if (newest === undefined || revision.changed.length > 0) return true;
   if (request.dividesData || checkpoints.has(newest.revision)) return true;
@@ -125,22 +126,31 @@ export function isOpen({ requested, result }: StoredRevision): boolean {
  */
 export function withEnded(history: History, ending: Ending | undefined): History {
   const { project, deployed, revisions } = history;
-  const { requested } = revisions.at(-1)!;
+  const { requested, result: earlierResult } = revisions.at(-1)!;
   const { statement } = requested;
-  const previous = revisions.at(-2);
+  const previous = inEffect(revisions.slice(0, -1)).at(-1);
 
   let declaration = withUnstated(history.declaration, previous?.spec);
   declaration = withDeployed(declaration, importServices(project, deployed), statement);
+  const hasSucceeded = ending !== undefined && ending.outcome === undefined;
   if (ending && statement) {
-    const hasSucceeded = ending.outcome === undefined;
     declaration = concluded(declaration, statement, hasSucceeded, servicesIn(project, deployed));
   }
 
-  // If it has failed and left no unit, the project's data still belongs to the revision before.
-  const withoutUnits = ending && !ending.outcome ? requested : (previous ?? requested);
-  const left = deployed.length > 0 ? contentOf(project, deployed, declaration) : withoutUnits;
-  const deviation = deviationFrom(requested, left);
-  const result = { at: requested.at, ...ending, ...(deviation && { deviation }) };
+  const left = deployed.length > 0 ? contentOf(project, deployed, declaration) : previous;
+  const deviation =
+    deployed.length === 0 && hasSucceeded ? undefined : left && deviationFrom(requested, left);
+  const isVoid =
+    !hasSucceeded &&
+    !earlierResult &&
+    !ending?.withData &&
+    !hasLeftChange(history, requested, previous);
+  const result = {
+    at: requested.at,
+    ...ending,
+    ...(deviation && { deviation }),
+    ...(isVoid && { isVoid }),
+  };
   return {
     ...history,
     declaration,
@@ -149,11 +159,28 @@ export function withEnded(history: History, ending: Ending | undefined): History
   };
 }
 
+/** Tells whether the deployment of a revision has changed a service, or has ended the previous one with a checkpoint. */
+function hasLeftChange(
+  { deployed, checkpoints }: History,
+  requested: Revision,
+  previous: StoredRevision | undefined,
+): boolean {
+  if (deployed.length === 0) return false;
+  if (previous === undefined || checkpoints.has(previous.revision)) return true;
+
+  const outstanding = changedServices(requested.groups, deployed);
+  const differing = changedServices(previous.groups, deployed);
+  const isDeployed = (name: string): boolean => deployed.some(({ service }) => service === name);
+  return (
+    requested.changed.some((name) => !outstanding.includes(name)) || differing.some(isDeployed)
+  );
+}
+
 /** Fails the newest revision if a rollout that its deployment did not wait for was reverted afterwards. */
 export function withLateReverts(history: History): History {
   const { revisions, deployed, reverted, verdicts, checkpoints } = history;
   const newest = revisions.at(-1);
-  if (newest?.result === undefined || checkpoints.has(newest.revision)) return history;
+  if (!newest?.result || newest.result.isVoid || checkpoints.has(newest.revision)) return history;
 
   const isUndone = (group: UnitGroup): boolean =>
     reverted.has(group.name) &&
@@ -170,7 +197,7 @@ export function withLateReverts(history: History): History {
 export function runningOf({ record, revisions, deployed }: History): Running {
   const asOf = record.revision ?? 0;
   const byVersion = new Map<string, number>();
-  for (const { revision, requested } of revisions) {
+  for (const { revision, requested } of inEffect(revisions)) {
     for (const group of requested.groups) byVersion.set(versionId(group), revision);
   }
   const entries = deployed.map((group) => [group.name, byVersion.get(versionId(group)) ?? asOf]);

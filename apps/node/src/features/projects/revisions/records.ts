@@ -54,6 +54,8 @@ export interface RevisionResult extends Ending {
   readonly at: number;
   /** Absent if the project got all that the revision asks for. */
   readonly deviation?: Deviation;
+  /** Its deployment has not succeeded, and has left no change. The project continues the revision before. */
+  readonly isVoid?: boolean;
 }
 
 /**
@@ -107,5 +109,6 @@ export const ResultSchema: v.GenericSchema<RevisionResult> = fields({
   at: v.number(),
   outcome: optional(v.picklist(["failed", "cancelled"])),
   withData: optional(v.boolean()),
+  isVoid: optional(v.boolean()),
   deviation: optional(fields({ ...content, missing: names })),
 });

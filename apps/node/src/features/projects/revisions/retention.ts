@@ -6,6 +6,7 @@ import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { lastGoodRelease, releasesOf } from "../verdicts/releases.js";
 import { withVerdicts } from "../verdicts/versions.js";
+import { inEffect } from "./content.js";
 import type { History } from "./history.js";
 import type { StoredRevision } from "./records.js";
 import { deleteRevisions } from "./revision-store.js";
@@ -16,14 +17,15 @@ const REVISIONS_MAX = 10;
 /** The ranges of revisions that one transaction deletes. The next revision deletes any others. */
 const RANGES_MAX = 2;
 
-/** Drops the revisions that are neither among the last ten, nor have a checkpoint, nor are needed. */
+/** Drops the revisions that are not among the last ten, with or without the void ones, and are not needed. */
 export function withoutExpired(history: History): History {
   const { record, revisions, unreadable, checkpoints, verdicts } = history;
   const first = (record.revision ?? 0) - REVISIONS_MAX + 1;
   // No number of failed deployments may push out a revision that a rollback returns to.
-  const judged = revisions.map((revision) => withVerdicts(revision, verdicts));
+  const judged = inEffect(revisions).map((revision) => withVerdicts(revision, verdicts));
   const lastGood = lastGoodRelease(judged)?.revision ?? 0;
-  const needed = [lastGood, releasesOf(judged).at(-1)?.revision];
+  const recent = judged.slice(-REVISIONS_MAX).map(({ revision }) => revision);
+  const needed = [...recent, lastGood, releasesOf(judged).at(-1)?.revision];
   const isKept = (revision: number): boolean =>
     revision >= first || checkpoints.has(revision) || needed.includes(revision);
   // An unreadable revision may be one that is needed, unless a later one is.
@@ -59,7 +61,7 @@ function retainOps(
   { project, revisions, unreadable }: History,
   { keys, view }: Cluster,
 ): RequestOp[] {
-  const retained = retainedBy(revisions);
+  const retained = retainedBy(inEffect(revisions));
   const before = view.lookup("retained", project);
   if (unreadable.length > 0 && before.type === "unreadable") return [];
   if (unreadable.length > 0 && before.type === "present") {

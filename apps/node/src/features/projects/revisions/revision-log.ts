@@ -17,6 +17,7 @@ import {
   withEvidence,
 } from "../verdicts/transitions.js";
 import { withVerdicts } from "../verdicts/versions.js";
+import { inEffect } from "./content.js";
 import type { StateSource, UnitGroup } from "./deployed-state.js";
 import { type History, type RevisionRequest, withAccepted } from "./history.js";
 import { type HistoryFacts, type HistoryReading, readHistory } from "./read-history.js";
@@ -57,15 +58,16 @@ export class RevisionLog {
     this.#options = options;
   }
 
-  /** Returns the stored revisions, oldest first. A deletion must ask `read`, because some may be unreadable. */
+  /** Returns the stored revisions in effect, oldest first. A deletion must ask `read`, because some may be unreadable. */
   async stored(project: string): Promise<StoredRevision[]> {
     return (await this.read(project)).readable;
   }
 
   /** Like `stored`, with the numbers of the revisions that are damaged or from a newer release. */
-  read(project: string): Promise<RevisionListing> {
+  async read(project: string): Promise<RevisionListing> {
     const { asOf = Infinity } = storedDeclaration(project, this.#options)?.running ?? {};
-    return readRevisions(project, asOf, this.#options);
+    const { readable, unreadable } = await readRevisions(project, asOf, this.#options);
+    return { readable: inEffect(readable), unreadable };
   }
 
   /** Returns all records of a project, with the progress of its active deployment. */
@@ -74,28 +76,33 @@ export class RevisionLog {
   }
 
   /**
-   * Returns the revisions with the present verdicts, oldest first. That of an active deployment has
+   * Returns all revisions with the present verdicts, oldest first. That of an active deployment has
    * no outcome, and the content that is deployed so far. Throws NodeError if there is no such project.
    */
-  async known(project: string): Promise<StoredRevision[]> {
+  async all(project: string): Promise<StoredRevision[]> {
     if (this.#options.ownership.project(project) === undefined) throw unknownProject(project);
     const { revisions, verdicts } = await this.history(project);
     return revisions.map((revision) => withVerdicts(revision, verdicts));
   }
 
-  /** Returns the newest revision, also while the project is down. */
+  /** Like `all`, without the revisions that have left no change. Plans start from these. */
+  async known(project: string): Promise<StoredRevision[]> {
+    return inEffect(await this.all(project));
+  }
+
+  /** Returns the newest revision in effect, also while the project is down. */
   async deployed(project: string): Promise<StoredRevision | undefined> {
     return (await this.known(project)).at(-1);
   }
 
   /** Returns the revision with this number, if it is kept and readable. */
   async get(project: string, number: number): Promise<StoredRevision | undefined> {
-    return (await this.known(project)).find(({ revision }) => revision === number);
+    return (await this.all(project)).find(({ revision }) => revision === number);
   }
 
   /** Lists the revisions for clients. Unless `isBrief`, it checks each checkpoint. */
   async list(project: string, isBrief = false): Promise<ProjectRevision[]> {
-    const all = await this.known(project);
+    const all = await this.all(project);
     const checkpoints = this.#checkpointsOf(project);
     const { restoreChecks = [] } = this.#options;
     const checked = [...checkpoints].map(async ([revision, checkpoint]) => {

@@ -19,7 +19,7 @@ export function sourceRoute(
 ): void {
   async function readSource(project: string, number?: number): Promise<ProjectSource> {
     await view.refresh();
-    const known = await revisions.known(project);
+    const known = await revisions.all(project);
     const spec =
       number === undefined
         ? view.records.declaration.get(project)?.value.applied
