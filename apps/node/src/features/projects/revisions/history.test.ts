@@ -41,9 +41,10 @@ it("fails a revision whose rollout is reverted after its deployment has ended", 
   await world.up([web(1)]);
   const broken = web(2, { act: "fail", lines: "Volume=/srv/new:/data" });
   expect((await world.up([broken], { until: "launched" })).phase).toBe("done");
-  for (let ticks = 0; runningOf(world)["shop-web@.service"] !== 1 && ticks < 50; ticks++) {
-    await world.tick();
-  }
+  const phase = () => world.view.rollouts.get("shop-web@.service").value.phase;
+  for (let ticks = 0; phase() !== "reverted" && ticks < 50; ticks++) await world.tick();
+  for (let ticks = 0; ticks < 3; ticks++) await world.tick();
+  expect([phase(), runningOf(world)]).toEqual(["reverted", { "shop-web@.service": 1 }]);
   expect(await world.revisions.stored("shop")).toMatchObject([
     { revision: 1 },
     { revision: 2, outcome: "failed", reverted: ["web"] },
@@ -77,7 +78,7 @@ it("shows nothing of a large revision if its deployment is not accepted", async 
   const services = [..."abcdefgh"].map(large);
   const txn = world.store.txn.bind(world.store);
   const isAcceptance = ({ type, request }) =>
-    type === "put" && textOf(request.value).includes('"tasks":[{"service"');
+    type === "put" && textOf(request.value).includes('"tasks"');
   const isRecord = (op) =>
     textOf(op.request.key ?? Buffer.of()).startsWith(world.keys.of("deployment", ""));
   const spy = vi
@@ -89,7 +90,7 @@ it("shows nothing of a large revision if its deployment is not accepted", async 
     );
   await expect(world.submit({ action: "up", services })).rejects.toThrow("no leader");
   expect(await storedRevision(world, 1)).not.toBeNull();
-  expect([await world.revisions.known("shop"), world.view.units.size]).toEqual([[], 0]);
+  expect([(await world.revisions.all("shop")).length, world.view.units.size]).toEqual([0, 0]);
 
   spy.mockRestore();
   await world.submit({ action: "up", services }, { hold: true });

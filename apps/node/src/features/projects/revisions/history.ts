@@ -187,7 +187,9 @@ export function withLateReverts(history: History): History {
     newest.changed.includes(group.service) &&
     verdicts.get(versionId(group))?.verdict !== "good" &&
     deployed.some((now) => now.name === group.name && versionId(now) !== versionId(group));
-  if (!newest.groups.some(isUndone)) return history;
+  // The revert may have begun before the deployment ended.
+  const { groups } = newest.outcome === undefined ? newest.requested : newest;
+  if (!groups.some(isUndone)) return history;
 
   const { at: _at, deviation: _deviation, outcome = "failed", ...ending } = newest.result;
   return withEnded(history, { ...ending, outcome });
