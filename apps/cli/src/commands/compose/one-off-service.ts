@@ -1,11 +1,12 @@
 import { posix } from "node:path";
 import type { Mount, Project, Service } from "@flotilla/compose";
 import { parsePort, splitCommand } from "@flotilla/compose/internal";
+import type { ImageOptions } from "@flotilla/deploy/internal";
 import type { Environment } from "../../options/global-options.js";
 import { assignments } from "../../options/repeatable-options.js";
 
 /** The options of `run` that change the service's definition. */
-export interface Overrides {
+interface Overrides {
   readonly entrypoint?: string;
   readonly env?: readonly string[];
   readonly user?: string;
@@ -16,6 +17,18 @@ export interface Overrides {
   readonly label?: readonly string[];
   readonly capAdd?: readonly string[];
   readonly capDrop?: readonly string[];
+}
+
+/** Options of `flotilla compose run`. */
+export interface RunInServiceOptions extends Overrides, ImageOptions {
+  readonly rm?: boolean;
+  readonly detach?: boolean;
+  readonly name?: string;
+  readonly volume?: readonly string[];
+  readonly deps: boolean;
+  readonly removeOrphans?: boolean;
+  readonly tty?: boolean;
+  readonly interactive?: boolean;
 }
 
 /** The changes to one service for a run. */

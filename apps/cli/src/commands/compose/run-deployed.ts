@@ -14,8 +14,7 @@ import {
 import { assignments } from "../../options/repeatable-options.js";
 import type { Invocation } from "../../projects/invocation.js";
 import { ownMachine } from "../../projects/own-machine.js";
-import { labelsOf } from "./one-off-service.js";
-import type { RunInServiceOptions } from "./run.js";
+import { labelsOf, type RunInServiceOptions } from "./one-off-service.js";
 import { startDeployed } from "./run-dependencies.js";
 
 /** A one-off container that the cluster can run. */

@@ -5,7 +5,7 @@ import { dockerContainers } from "@flotilla/client/internal/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import type { BindPlan } from "@flotilla/compose/convert";
 import { bindMountsOf } from "@flotilla/compose/internal";
-import type { ImageOptions, Selection } from "@flotilla/deploy/internal";
+import type { Selection } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
 import { refuseReturned } from "../../migrate/guard/returned.js";
@@ -28,7 +28,7 @@ import {
 } from "../../projects/invocation.js";
 import { isMissingComposeFile } from "../../projects/load-project.js";
 import { ownMachine } from "../../projects/own-machine.js";
-import { type Overrides, withOneOff } from "./one-off-service.js";
+import { type RunInServiceOptions, withOneOff } from "./one-off-service.js";
 import {
   asCopy,
   innerMounts,
@@ -39,18 +39,6 @@ import {
 import { type ProvidedService, provideService } from "./provide.js";
 import { provideDependencies, removeOrphans } from "./run-dependencies.js";
 import { type PreparedRun, prepareDeployed } from "./run-deployed.js";
-
-/** Options of `flotilla compose run`. */
-export interface RunInServiceOptions extends Overrides, ImageOptions {
-  readonly rm?: boolean;
-  readonly detach?: boolean;
-  readonly name?: string;
-  readonly volume?: readonly string[];
-  readonly deps: boolean;
-  readonly removeOrphans?: boolean;
-  readonly tty?: boolean;
-  readonly interactive?: boolean;
-}
 
 /** `flotilla compose run`. Only the container writes to standard output. */
 export async function runInService(
