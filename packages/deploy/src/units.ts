@@ -12,6 +12,7 @@ export { claimingFolder } from "./folder/plan/claimed-units.js";
 export { companionsOf } from "./folder/plan/companions.js";
 export { type DeployedUnit, folderOf, readDeployed } from "./folder/plan/deployed.js";
 export { singleDrafts, warnOfIdleLinks } from "./folder/plan/idle-links.js";
+export { definitionOf, modelOf } from "./project/definitions.js";
 export {
   dropInsOf,
   instanceDropIns,

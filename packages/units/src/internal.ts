@@ -13,6 +13,7 @@ export {
   fixedHostPorts,
   IPV6_PORTS_LABEL,
   isMacAddress,
+  networkNameOf,
 } from "./container/network.js";
 export {
   formatNetworkLabel,

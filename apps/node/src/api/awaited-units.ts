@@ -11,7 +11,7 @@ import type { ClusterView } from "../state/view/cluster-view.js";
 export function awaitedUnits(name: string, view: ClusterView, models: UnitModels): string[] {
   const model = modelOf(name, view, models);
   const { needed = [], earlier = [] } = awaitedDependencies(name, view, models) ?? {};
-  const unmet = model === undefined ? [] : unmetConditions(model, view, models);
+  const unmet = model === undefined ? [] : unmetConditions(model, view);
   // A template is never started itself.
   const instances = unmet
     .flatMap(({ unit }) => namesOf(unit, view))

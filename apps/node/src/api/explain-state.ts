@@ -67,7 +67,7 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
     const stopped = isBlocked && stoppedDependency(name, view, models);
     if (stopped) return `it requires ${stopped}, which was stopped`;
     const waiting = isBlocked ? [model, ...completedJobsBefore(model, view, models)] : [];
-    const unmet = waiting.flatMap((one) => unmetConditions(one, view, models));
+    const unmet = waiting.flatMap((one) => unmetConditions(one, view));
     if (unmet.length > 0) return `it waits for ${describeConditions(unmet)}`;
     if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);

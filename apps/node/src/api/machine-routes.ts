@@ -182,7 +182,7 @@ function localStop(call: CallOf<PeerRoute>, options: MachineRoutesOptions): void
 /** The supervisor knows no WaitFor=, so it would start a container whose migration has failed. */
 function refuseWaiting(name: string, { view, models, machineId }: MachineRoutesOptions): void {
   const file = fileOn(view, name, machineId);
-  const unmet = holdingConditions(file && models.get(name, file).model, machineId, view, models);
+  const unmet = holdingConditions(file && models.get(name, file).model, machineId, view);
   if (unmet.length === 0) return;
   const message = `cannot restart ${name}: it waits for ${describeConditions(unmet)}`;
   throw new NodeError("not-launched", message, {

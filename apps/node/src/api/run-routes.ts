@@ -112,7 +112,7 @@ function reasonOf(
   const state = view.states.get(unit)?.get(machine)?.value;
   if (state?.notStarted === "dependency") return "a unit that it requires has failed";
   if (state?.problem?.reason !== undefined && !state.run?.exit) return state.problem.reason;
-  const awaited = holdingConditions(modelOf(unit, view, models), machine, view, models);
+  const awaited = holdingConditions(modelOf(unit, view, models), machine, view);
   return awaited.length > 0 ? `it waits for ${describeConditions(awaited)}` : undefined;
 }
 

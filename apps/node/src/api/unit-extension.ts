@@ -7,8 +7,6 @@ export interface UnitExtension {
   readonly deployChange?: DeployChange;
   /** Runs before a request changes only the desired state of a unit. */
   beforeDesired?(name: string, desired: DesiredState): Promise<void>;
-  /** Runs after a unit was written, before the response. */
-  afterWrite?(name: string): Promise<void>;
   /** Returns further fields for `flotilla explain`. */
   explain?(unit: UnitInfo): Partial<Explanation>;
 }

@@ -187,7 +187,6 @@ async function putUnit(
     }
   }
   await recordAcceptedLaunch(resolvers, starting, body);
-  for (const one of extensions) await one.afterWrite?.(name.name);
   const unit = reader.info(name.name);
   if (unit === undefined) throw unknownUnit(name.name);
   const result: PutUnitResult = { unit, created, warnings };

@@ -13,6 +13,7 @@ import { FailoverBrake } from "../engine/failover/failover-brake.js";
 import { countLateMachines } from "../engine/failover/late-machines.js";
 import { Successors } from "../engine/successors/successors.js";
 import type { FeatureContext } from "../features/feature.js";
+import { withPodMembers } from "../features/pods/index.js";
 import { probeMachine } from "../probe-machine.js";
 import { registryKeys } from "../state/keys.js";
 import { isMachineCertificate } from "../state/membership/identity.js";
@@ -90,23 +91,32 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
   });
   closers.push({ what: "store", close: () => member.close() });
   const adapted = daemonStore(member, { config, prefix: keys.prefix, log });
-  const store = adapted.keyValue;
+  const { keyValue } = adapted;
 
   // Create the view. A reload may replace the certificate, so its users ask for it each time.
   const certificate = new ApiCertificate(config, log);
   const tls = (): ApiCertificate["tls"] => certificate.tls;
   const feed = isWorker
-    ? workerFeed({ store, keys, machineId, ttlMs: () => ttl.ms, log, view: listedView, tls })
+    ? workerFeed({
+        store: keyValue,
+        keys,
+        machineId,
+        ttlMs: () => ttl.ms,
+        log,
+        view: listedView,
+        tls,
+      })
     : undefined;
   const view = new ClusterView({
     feed,
-    store,
+    store: keyValue,
     keys,
     constraints: CONSTRAINTS,
     resume: !adapted.isForeign,
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   createdView = view;
+  const store = isWorker ? keyValue : withPodMembers(keyValue, { keys, view, models });
 
   // Create the planner, with the two parts that make it wait for missing machines.
   const grace = new RestartGrace(view, { graceMs: restartGraceMs(options, directory), ttlMs, now });

@@ -13,6 +13,13 @@ export function txnOpsMax(store: KeyValue): number {
   return limits.get(store)?.opsMax ?? TXN_OPS_MAX;
 }
 
+/** Gives a wrapper of a store the limit of that store. */
+export function withLimitOf(store: KeyValue, wrapper: KeyValue): KeyValue {
+  const limit = limits.get(store);
+  if (limit !== undefined) limits.set(wrapper, limit);
+  return wrapper;
+}
+
 /** Returns how many deletions may accompany a few other operations in one transaction. */
 export function deletionsMax(store: KeyValue): number {
   return Math.max(0, Math.min(100, txnOpsMax(store) - 4));

@@ -12,7 +12,7 @@ import { ProjectReader } from "../../src/features/deployments/plan/project-reade
 import { DeploymentLog } from "../../src/features/deployments/queue/deployment-log.js";
 import { revertGate } from "../../src/features/deployments/reverts/revert-gate.js";
 import { Sweep } from "../../src/features/deployments/sweep/sweep.js";
-import { PodController } from "../../src/features/pods/controller/pod-controller.js";
+import { withPodMembers } from "../../src/features/pods/member-writes.js";
 import { Confinement } from "../../src/features/projects/confinement/index.js";
 import { Ownership } from "../../src/features/projects/ownership.js";
 import { ProjectWriter } from "../../src/features/projects/project-writer.js";
@@ -66,7 +66,8 @@ export function pod(members: Record<string, object>, lines = "") {
 
 /** The deployer and the controllers on a real store, with a simulated machine and clock. */
 export async function startWorld() {
-  const state = await startImageState("m1");
+  const plain = await startImageState("m1");
+  const state = { ...plain, store: withPodMembers(plain.store, plain) };
   const { store, keys, view, models, put } = state;
   await put("image", IMAGE, { platforms: [], size: 1 });
   const ownership = new Ownership(state);
@@ -141,7 +142,6 @@ export async function startWorld() {
     await view.reaches(leadership);
     controllers = [
       new RolloutController({ ...parts, gates: [revertGate(parts)] }),
-      new PodController(parts),
       new RestartController({ ...parts, restart }),
       ...more.controllers(),
       new DeclarationController(parts),

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { shellWord } from "@flotilla/internal";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { modelOf } from "../project/definitions.js";
 import type { DataProblem } from "./check.js";
 import type { IsEligible } from "./eligibility.js";
 import { type DataFacts, type DataGroup, isInEffect, volumesOf } from "./groups.js";
@@ -30,7 +30,7 @@ export function anonymousPaths(
     binds = [],
     tmpfs = [],
     shares = [],
-  } = loadUnit(unit, parseUnitFile(content)).unit?.container ?? {};
+  } = modelOf({ unit, content })?.container ?? {};
   const normal = (path: string): string => posix.resolve("/", path);
   const taken = new Set(
     [...volumes, ...binds, ...tmpfs, ...shares].map((one) => normal(one.destination)),

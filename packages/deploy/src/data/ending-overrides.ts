@@ -1,5 +1,6 @@
 import type { KnownOverride } from "@flotilla/compose/convert";
-import { withoutManagedKeys } from "@flotilla/units/internal";
+import { isSameContainer } from "@flotilla/units/internal";
+import { definitionOf } from "../project/definitions.js";
 import { deploymentsOf } from "../project/pods.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { outdatedMounts } from "./outdated-mounts.js";
@@ -39,8 +40,9 @@ function recreatedServices(
   const outdated = outdatedMounts(cluster, conversion.binds);
   const recreated = deploymentsOf(conversion.services).flatMap((deployment) => {
     const services = (deployment.members ?? [deployment]).map(({ service }) => service);
-    const deployed = facts.deployed.get(deployment.unit) ?? "";
-    const hasChanged = withoutManagedKeys(deployment.content) !== withoutManagedKeys(deployed);
+    const { unit } = deployment;
+    const deployed = definitionOf({ unit, content: facts.deployed.get(unit) ?? "" });
+    const hasChanged = !isSameContainer(definitionOf(deployment), deployed);
     const isRenewed = services.some((service) => isForced(service) || outdated.has(service));
     return hasChanged || isRenewed ? services : [];
   });

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { modelOf } from "../project/definitions.js";
 import { anonymousPaths } from "./anonymous.js";
 import type { DataGroup, DataUser } from "./groups.js";
 import { standbyVolumes } from "./standby.js";
@@ -20,7 +20,7 @@ export function standbyLosses(
   imageVolumes: readonly string[],
 ): string[] {
   const { service, unit, content } = converted;
-  const { volumes = [], binds = [] } = loadUnit(unit, parseUnitFile(content)).unit?.container ?? {};
+  const { volumes = [], binds = [] } = modelOf({ unit, content })?.container ?? {};
   const standbys = standbyVolumes(group.services);
   const covered = volumes.filter(({ name = "" }) => standbys.has(name));
   const anonymous = anonymousPaths(converted, imageVolumes).flatMap((path) => {

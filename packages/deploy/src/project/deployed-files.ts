@@ -1,6 +1,6 @@
 import type { Client, UnitInfo } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
-import { withoutRecreateMark } from "@flotilla/internal/compose";
+import { asSubmitted, renderDefinition } from "@flotilla/units/internal";
+import { definitionOf } from "./definitions.js";
 
 /** Returns the files of a project's templates and global units, without pins or marks, by unit name. */
 export async function deployedFiles(
@@ -17,8 +17,8 @@ export async function deployedFiles(
   );
   const files = await Promise.all(own.map(({ name }) => api.findUnit(name)));
   return new Map(
-    files.flatMap((one) =>
-      one ? [[one.name, withoutRecreateMark(splitPins(one.content).source)]] : [],
-    ),
+    files
+      .flatMap((file) => (file ? definitionOf({ unit: file.name, content: file.content }) : []))
+      .map((definition) => [definition.name, renderDefinition(asSubmitted(definition))]),
   );
 }

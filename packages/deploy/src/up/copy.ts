@@ -1,8 +1,8 @@
 import type { Client, CopyPlan, CopyRequest, ImageInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { serviceFacts } from "@flotilla/compose/internal";
-import { parseUnitFile } from "@flotilla/units";
-import { podContainerFiles, withoutPodContainers } from "@flotilla/units/internal";
+import { containersIn, renderDefinition } from "@flotilla/units/internal";
+import { definitionOf } from "../project/definitions.js";
 import { ifAbsent } from "../project/ownership.js";
 
 /** Returns the volumes that a copy is about to get, or undefined if the project is no copy. */
@@ -50,9 +50,14 @@ export function asDeployed(
       const own = timer && { timer: { ...timer, content: files[timer.unit] ?? timer.content } };
       return { ...service, content: files[unit] ?? content, ...own };
     }
-    const member = podContainerFiles(parseUnitFile(bundle)).find((one) => one.file === file);
-    const head = withoutPodContainers(parseUnitFile(bundle));
-    return { ...service, content: member?.content ?? content, pod: { ...pod, content: head } };
+    const whole = definitionOf({ unit: pod.unit, content: bundle });
+    const member = containersIn(whole).get(file);
+    const sections = whole.sections.filter(({ container }) => container === undefined);
+    return {
+      ...service,
+      content: member ? renderDefinition(member) : content,
+      pod: { ...pod, content: renderDefinition({ ...whole, sections }) },
+    };
   });
   return rewritten.map((service) => ({ ...service, facts: serviceFacts(service) }));
 }

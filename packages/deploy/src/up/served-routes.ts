@@ -9,7 +9,7 @@ import type {
 } from "@flotilla/client";
 import { consequence, INGRESS_UNIT } from "@flotilla/client/internal";
 import { hasCapability, printable } from "@flotilla/internal";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { modelOf } from "../project/definitions.js";
 import type { ProjectPlan } from "./project-plan.js";
 
 /** A service's unit and its file. */
@@ -159,6 +159,6 @@ export function judgeIngress(
 /** Returns the URLs under which ingress serves a service. */
 export function urlsOf({ unit, content }: ServiceFile): string[] {
   if (!content.includes("Ingress")) return [];
-  const rules = loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? [];
+  const rules = modelOf({ unit, content })?.flotilla.ingress ?? [];
   return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
 }

@@ -50,7 +50,19 @@ export function isNetworkMode(value: string): value is "host" | "none" {
 function splitNetwork(value: string): { name: string; options: NetworkOptions } {
   const [given = "", rest] = value.split(/:(.*)/s);
   const options = splitOptions(rest);
-  return { name: given === "bridge" ? DEFAULT_NETWORK : given.replace(/\.network$/, ""), options };
+  return { name: networkNameOf(given), options };
+}
+
+/**
+ * Returns the network that a name in Network= stands for.
+ *
+ * @example
+ * ```ts
+ * networkNameOf("shop.network"); // "shop"
+ * ```
+ */
+export function networkNameOf(given: string): string {
+  return given === "bridge" ? DEFAULT_NETWORK : given.replace(/\.network$/, "");
 }
 
 /** Checks one value of Network=. */

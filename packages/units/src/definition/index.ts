@@ -3,9 +3,11 @@ export { formatSetting } from "./format-setting.js";
 export {
   containersIn,
   isReadOnlyMount,
+  isSameContainer,
   optionIn,
   policyOf,
   ruleOf,
+  serviceIn,
   settingsIn,
   sourceOf,
   unescaped,

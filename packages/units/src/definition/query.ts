@@ -1,11 +1,13 @@
 // Reads the settings of a definition.
 
+import { withoutManagedKeys } from "../container/managed-keys.js";
 import { serviceNameOf } from "../container/names.js";
 import { isReadOnly } from "../container/read.js";
 import { readVolumePolicy, type VolumePolicy } from "../keys/volume-policy-key.js";
 import { type IngressRule, readValidIngressRule } from "../values/ingress-rule.js";
-import { trimmed } from "./edit.js";
+import { asSubmitted, trimmed } from "./edit.js";
 import { optionText, routeWords } from "./format-setting.js";
+import { renderDefinition } from "./text.js";
 import type {
   MountSetting,
   PolicySetting,
@@ -51,6 +53,18 @@ export function valuesIn(definition: UnitDefinition, section: string, key: strin
 }
 
 /**
+ * Returns the Compose service that a definition belongs to, if any.
+ *
+ * @example
+ * ```ts
+ * serviceIn(readDefinition("shop-web@.service", "[X-Compose]\nService=web\n")); // "web"
+ * ```
+ */
+export function serviceIn(definition: UnitDefinition): string | undefined {
+  return valuesIn(definition, "X-Compose", "Service").at(-1);
+}
+
+/**
  * Returns the definitions of a pod's containers, by their files' names. They have no pins.
  *
  * @example
@@ -66,6 +80,22 @@ export function containersIn({ sections }: UnitDefinition): Map<string, UnitDefi
     containers.set(file, { name: serviceNameOf(file), sections: trimmed(plain), pins: {} });
   }
   return containers;
+}
+
+/**
+ * Tells whether two definitions differ at most in their pins and in how their containers are managed:
+ * in routes, volume policies and automatic updates.
+ *
+ * @example
+ * ```ts
+ * const routed = readDefinition("a.service", "[X-Flotilla]\nIngress=example.com 80\n");
+ * isSameContainer(routed, readDefinition("a.service", "")); // true
+ * ```
+ */
+export function isSameContainer(a: UnitDefinition, b: UnitDefinition): boolean {
+  const containerOf = (definition: UnitDefinition): string =>
+    withoutManagedKeys(renderDefinition(asSubmitted(definition)));
+  return containerOf(a) === containerOf(b);
 }
 
 /**

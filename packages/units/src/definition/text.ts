@@ -15,7 +15,7 @@ import { settingLine } from "./format-setting.js";
 import { readSetting } from "./read-setting.js";
 import type { DefinitionEntry, DefinitionSection, SettingPlace, UnitDefinition } from "./types.js";
 
-const rendered = new WeakMap<UnitDefinition, string>();
+const rendered = new WeakMap<readonly DefinitionSection[], string>();
 
 /**
  * Returns the definition of a submitted or stored unit file. It accepts any text, and checks nothing.
@@ -48,12 +48,8 @@ export function readDefinition(name: string, content: string): UnitDefinition {
  * ```
  */
 export function renderDefinition(definition: UnitDefinition): string {
-  return rendered.getOrInsertComputed(definition, render);
-}
-
-function render(definition: UnitDefinition): string {
   const { sections, pins, recreatedBy, writtenPins = withPins("", pins) } = definition;
-  const source = renderSections(sections);
+  const source = rendered.getOrInsertComputed(sections, renderSections);
   return (recreatedBy === undefined ? source : withRecreateMark(source, recreatedBy)) + writtenPins;
 }
 

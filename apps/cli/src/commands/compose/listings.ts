@@ -1,9 +1,9 @@
 import { createRequire } from "node:module";
 import type { ProcessInfo } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
 import { isServiceContainer } from "@flotilla/client/internal/status";
 import { replicaOf } from "@flotilla/deploy/internal";
 import { readPorts, readSnapshot } from "@flotilla/deploy/internal/light";
+import { definitionOf } from "@flotilla/deploy/internal/units";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
@@ -81,10 +81,11 @@ export async function images(
   const rows = [];
   for (const unit of services.flatMap(({ instances }) => instances).filter(isServiceContainer)) {
     const { name } = unit;
-    const { source, pins } = splitPins((await api.findUnit(name))?.content ?? "");
+    const { content = "" } = (await api.findUnit(name)) ?? {};
+    const { pins } = definitionOf({ unit: name, content });
     const digest = Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "";
     const image = known.find((one) => one.digest === digest);
-    const reference = containerOf(name, source)?.image ?? "";
+    const reference = containerOf(name, content)?.image ?? "";
     const [, repository = "", tag = "latest"] =
       /^(.*?)(?::([\w.-]+))?(?:@.*)?$/.exec(reference) ?? [];
     rows.push({

@@ -1,12 +1,12 @@
 // The access to the machines that a rollback restores. `up` makes the same rows from its converted files.
 
 import { ClientError, type DeploymentPlan, type RevisionFile } from "@flotilla/client";
-import { harmless, splitPins, withPins } from "@flotilla/client/internal";
+import { harmless } from "@flotilla/client/internal";
 import { hostPathsOf, serviceFacts } from "@flotilla/compose/internal";
 import { hostPathRows, isTimer, type ServiceFile } from "@flotilla/deploy/internal";
 import { socketRows } from "@flotilla/deploy/internal/light";
-import { parseUnitFile } from "@flotilla/units";
-import { podContainerFiles, readComposeSection } from "@flotilla/units/internal";
+import { definitionOf } from "@flotilla/deploy/internal/units";
+import { containersIn, renderDefinition, repin, serviceIn } from "@flotilla/units/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { reporting } from "../../output/warnings.js";
@@ -61,11 +61,11 @@ async function pathRows(
 
 /** Splits the file of a pod. Its containers share its pins, which record the socket that they get. */
 function containersOf(file: RevisionFile): ServiceFile[] {
-  const { source, pins } = splitPins(file.content);
-  const members = podContainerFiles(parseUnitFile(source)).map(({ file: name, content }) => ({
-    service: readComposeSection(parseUnitFile(content))?.service ?? file.service,
-    unit: name.replace(/\.container$/, ".service"),
-    content: withPins(content, pins),
+  const pod = definitionOf(file);
+  const members = [...containersIn(pod).values()].map((container) => ({
+    service: serviceIn(container) ?? file.service,
+    unit: container.name,
+    content: renderDefinition(repin(container, pod.pins)),
     pod: file,
   }));
   return members.length > 0 ? members : [file];

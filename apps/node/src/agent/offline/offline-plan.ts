@@ -8,7 +8,6 @@ import {
 import { unmetConditions, type Waiting } from "../../state/ordering/start-conditions.js";
 import { needsQuorum, tieOf } from "../../state/placement/ties.js";
 import { isBatch, timedRunOf } from "../../state/runs/launch.js";
-import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** Returns the units of a machine that must not start without a quorum, each with the reason. */
@@ -47,10 +46,9 @@ function ownReason(model: UnitModel, view: ClusterView, machineId: string): stri
 export function awaitedOffline(
   model: Waiting,
   view: ClusterView,
-  models: UnitModels,
   awaitable: readonly string[],
 ): StartCondition[] {
-  return unmetConditions(model, view, models).filter(({ unit }) =>
+  return unmetConditions(model, view).filter(({ unit }) =>
     awaitable.some((name) => name === unit || parseUnitName(name).template === unit),
   );
 }

@@ -106,10 +106,8 @@ it("saves no file of another machine's unit, and does not wait for that unit", a
   expect([...view.units]).toMatchObject([["web.service", { createRevision: 7 }]]);
   expect([view.listed, view.connected]).toEqual([false, false]);
   expect(isElsewhere("far.service", "own", view)).toBe(true);
-  expect(awaitedOffline(here[0], view, new UnitModels(), ["web.service"])).toEqual([]);
-  expect(
-    awaitedOffline(here[0], view, new UnitModels(), ["web.service", "db.service"]),
-  ).toHaveLength(1);
+  expect(awaitedOffline(here[0], view, ["web.service"])).toEqual([]);
+  expect(awaitedOffline(here[0], view, ["web.service", "db.service"])).toHaveLength(1);
 });
 
 it("keeps the units that a shutdown gives away", async () => {

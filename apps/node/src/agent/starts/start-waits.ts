@@ -190,10 +190,10 @@ export class StartWaits {
   }
 
   #unmet(unit: string, waitFor: readonly StartCondition[]): readonly StartCondition[] {
-    const { view, models } = this.#options;
+    const { view } = this.#options;
     const waiting = { flotilla: { waitFor } };
-    if (view.isSaved) return awaitedOffline(waiting, view, models, this.awaitable);
-    return unmetConditions(waiting, view, models, (writer) => this.#trustedRevision(unit, writer));
+    if (view.isSaved) return awaitedOffline(waiting, view, this.awaitable);
+    return unmetConditions(waiting, view, (writer) => this.#trustedRevision(unit, writer));
   }
 
   #isRunning(unit: string): boolean {

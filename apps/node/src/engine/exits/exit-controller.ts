@@ -2,12 +2,10 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { RegistryKeys } from "../../state/keys.js";
-import { modelOf } from "../../state/placement/ties.js";
 import { hasRecordedRuns, launchOf } from "../../state/runs/launch.js";
 import { type Run, recordedRunOf } from "../../state/runs/run-record.js";
 import { isJobOnDemand } from "../../state/runs/start-run.js";
 import { isStored, updateRun } from "../../state/runs/write-run.js";
-import { isBehindPod, unconfirmedContainers } from "../../state/units/pods.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { TrackedNames } from "../../state/view/tracked-names.js";
@@ -75,11 +73,9 @@ export class ExitController implements Controller {
   }
 
   async #record(name: string, leadership: number): Promise<undefined> {
-    const { view, models } = this.#options;
+    const { view } = this.#options;
     const run = this.#updated(name);
-    if (run === undefined || unreadableOfUnit(view, name) || isBehindPod(name, view)) return;
-    // Without the ID, a container would take this write for a request, and run again.
-    if (unconfirmedContainers(modelOf(name, view, models), view).length > 0) return;
+    if (run === undefined || unreadableOfUnit(view, name)) return;
     await commit(this.#options, leadership, updateRun(this.#options, name, run));
   }
 }

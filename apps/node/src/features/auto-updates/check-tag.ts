@@ -44,7 +44,7 @@ export async function checkTag(
   { notice, ...stored }: ImageRecord,
   context: CheckContext,
 ): Promise<TagCheck> {
-  const { project, view, models, revisions, pause, signal } = context;
+  const { project, view, revisions, pause, signal } = context;
   const { reference, pinned } = watch;
   const known = withTried(stored, rolledBackDigests(revisions, reference));
   const isFailure = notice?.code === "auto-update-failed";
@@ -95,7 +95,7 @@ export async function checkTag(
     signal.throwIfAborted();
     return block(messageOf(error), true);
   }
-  const obstacle = obstacleOf(watch, view, models);
+  const obstacle = obstacleOf(watch, view);
   if (obstacle !== undefined) return block(obstacle, true);
   // Only another image ends this, so the others would wait indefinitely.
   const earlierFailure = earlierFailureOf(watch, digest, view);

@@ -1,7 +1,6 @@
 /** A folder selects its containers as under Podman. The schedule is always the cluster's. */
 import { harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
-import { parseUnit } from "../../state/units/unit-models.js";
 import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isOfFolder, type Member } from "../deployments/index.js";
@@ -27,11 +26,11 @@ export function unselectedUsersOf(users: readonly Member[]): string | undefined 
 
 /** Warns if a file that is being submitted has an `AutoUpdate=registry` without effect. */
 export function warnOfIdleSelection(
-  { name, model, content, warn }: ResolveRequest,
+  { name, model, facts, warn }: ResolveRequest,
   view: ClusterView,
 ): void {
   if (!asksForUpdates(model)) return;
-  const { folder, composeSection } = parseUnit(name, content);
+  const { folder, composeSection } = facts;
   // In a Compose file, the label is for Podman.
   if (composeSection !== undefined) return;
 

@@ -1,4 +1,3 @@
-import { parseUnit } from "../../state/units/unit-models.js";
 import type { Member } from "../deployments/index.js";
 import type { Images } from "../images/index.js";
 import type { Watch } from "./watches.js";
@@ -27,6 +26,6 @@ export async function hasHealthCheck(
 }
 
 /** Tells whether a container has a check in [X-Health]. */
-function hasProbes({ model, content }: Member): boolean {
-  return parseUnit(model.name.name, content).health !== undefined;
+function hasProbes({ facts }: Member): boolean {
+  return facts.health !== undefined;
 }

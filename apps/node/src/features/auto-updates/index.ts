@@ -93,9 +93,9 @@ function autoUpdateController(options: UpdaterOptions): Controller {
       const version = view.versionOf("unit");
       if (version !== asking.version) {
         const projects = [...view.units].flatMap(([name, { value }]) => {
-          if (!value.content.includes("AutoUpdate=")) return [];
           // A folder has no schedule of its own.
-          const { compose, isComposeService } = models.get(name, value);
+          const { compose, composeSection, isComposeService } = models.get(name, value);
+          if (composeSection?.autoUpdate === undefined) return [];
           return (isComposeService && compose?.project) || [];
         });
         asking = { version, projects };

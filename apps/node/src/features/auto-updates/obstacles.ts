@@ -1,8 +1,7 @@
-import { splitPins } from "@flotilla/client/internal";
 import { describeConditions, unmetConditions } from "../../state/ordering/start-conditions.js";
 import { readinessOf } from "../../state/readiness.js";
+import { definitionOfUnit, factsOf } from "../../state/units/definitions.js";
 import { withContainers } from "../../state/units/pods.js";
-import { parseUnit, type UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { groupsOf } from "../deployments/index.js";
 import type { Watch } from "./watches.js";
@@ -11,11 +10,7 @@ import type { Watch } from "./watches.js";
  * Returns why an update could fail whatever its image. The new version would be blamed for that, and
  * the data rolled back.
  */
-export function obstacleOf(
-  { watchers, replaced }: Watch,
-  view: ClusterView,
-  models: UnitModels,
-): string | undefined {
+export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): string | undefined {
   // The update of a pod waits for all of its running services.
   const groups = groupsOf(watchers);
   const running = replaced
@@ -25,10 +20,10 @@ export function obstacleOf(
   if (unhealthy !== undefined) return `${unhealthy} is not healthy`;
   // It also waits for the conditions of the pod's stopped services.
   const members = groupsOf(replaced)
-    .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
+    .flatMap(({ definition }) => factsOf(definition).model ?? [])
     .flatMap(withContainers);
   for (const model of members) {
-    const unmet = unmetConditions(model, view, models).filter(
+    const unmet = unmetConditions(model, view).filter(
       ({ unit }) => !members.some(({ name }) => name.name === unit),
     );
     if (unmet.length > 0) return `${model.name.name} would wait for ${describeConditions(unmet)}`;
@@ -49,7 +44,9 @@ export function earlierFailureOf(
     const rollout = view.rollouts.get(group.name)?.value;
     if (rollout?.phase !== "reverted" || rollout.failure === undefined) continue;
 
-    const { pins } = splitPins(rollout.contents[rollout.hash] ?? "");
+    const { pins } = definitionOfUnit(group.name, {
+      content: rollout.contents[rollout.hash] ?? "",
+    });
     if (pins[`image:${reference}`] === digest) {
       return `the last deployment of ${service} has failed with this image`;
     }

@@ -1,6 +1,4 @@
 /** Releases up to 0.5.0 wrote nothing for `auto-update: false`, so their units may hide an opt-out. */
-import { parseUnitFile } from "@flotilla/units";
-import { readComposeSection } from "@flotilla/units/internal";
 import { isOfFolder, type Member } from "../deployments/index.js";
 import { type ProjectSpec, settingsOf } from "../projects/index.js";
 import type { Watch } from "./watches.js";
@@ -24,8 +22,8 @@ export function hiddenOptOutOf(
   );
 }
 
-function isOptOutKnown({ content, group }: Member, applied: ProjectSpec): boolean {
-  const { format = 1 } = readComposeSection(parseUnitFile(content)) ?? {};
+function isOptOutKnown({ facts, group }: Member, applied: ProjectSpec): boolean {
+  const { format = 1 } = facts.composeSection ?? {};
   if (format >= FORMAT_WITH_OPT_OUT) return true;
 
   // An unchanged service keeps its earlier format through an `up`, so only the declaration can tell.

@@ -6,7 +6,7 @@ import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { parseUnit } from "../../state/units/unit-models.js";
+import { factsOf } from "../../state/units/definitions.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { checkpointsOf } from "../data/index.js";
 import {
@@ -186,8 +186,8 @@ export class Updater {
     }));
     const images = digestsOf(newImages);
     const services = servicesToUpdate(groups, images, settings, view);
-    const updated = services.updated.map(({ unit, content, instances, update }) => {
-      const isGlobal = parseUnit(unit, content).model?.fleet.global === true;
+    const updated = services.updated.map(({ unit, definition, instances, update }) => {
+      const isGlobal = factsOf(definition).model?.fleet.global === true;
       return { unit, overlaps: instances.length > 1 || isGlobal || update?.surge === true };
     });
     const at = now();

@@ -1,8 +1,11 @@
-import { splitPins } from "@flotilla/client/internal";
-import { parseUnitFile } from "@flotilla/units";
-import { type AutoUpdate, readAutoUpdate, readComposeSection } from "@flotilla/units/internal";
+import {
+  type AutoUpdate,
+  readAutoUpdate,
+  settingsIn,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
-import { isConfined } from "../../state/capabilities/confined.js";
+import { isConfinedDefinition } from "../../state/units/definitions.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
@@ -40,8 +43,8 @@ export interface Watch {
 }
 
 /** Refuses `AutoUpdate=` in a unit whose updates could not be found. */
-export const autoUpdateResolver: UnitResolver = async ({ name, model, content }) => {
-  const value = model.container && valueIn(content);
+export const autoUpdateResolver: UnitResolver = async ({ name, model, facts }) => {
+  const value = model.container && facts.composeSection?.autoUpdate;
   if (!value) return {};
 
   const setting = readAutoUpdate(value);
@@ -62,7 +65,7 @@ export function watchesOf(
   view: ClusterView,
   inherited?: AutoUpdate,
 ): Watch[] {
-  if (!inherited && !groups.some(({ content }) => content.includes("AutoUpdate="))) return [];
+  if (!inherited && !groups.some(({ definition }) => namesAutoUpdate(definition))) return [];
   const members = membersOf(groups, view);
   return tagUsersOf(members)
     .filter(({ reference }) => isRegistryTag(reference))
@@ -98,7 +101,7 @@ function watchOf(
     schedules: settings.map(({ calendar }) => calendar),
     notify: settings.some(({ notify }) => notify) || running.some(hasOptedOut),
     isInherited,
-    isConfined: all.some(({ group }) => isConfined(group.content)),
+    isConfined: all.some(({ group }) => isConfinedDefinition(group.definition)),
   };
 }
 
@@ -109,7 +112,7 @@ export function rolledBackDigests(
 ): string[] {
   const digestsOf = (revision: StoredRevision | undefined): string[] =>
     (revision?.groups ?? []).flatMap(
-      ({ content }) => splitPins(content).pins[`image:${reference}`] ?? [],
+      ({ definition }) => definition.pins[`image:${reference}`] ?? [],
     );
   return revisions.flatMap((revision, index) =>
     revision.restores === undefined
@@ -118,18 +121,18 @@ export function rolledBackDigests(
   );
 }
 
-function valueIn(content: string): string | undefined {
-  if (!content.includes("AutoUpdate")) return undefined;
-  return readComposeSection(parseUnitFile(content))?.autoUpdate;
+/** Tells whether a unit or one of its containers has a setting for automatic updates. */
+function namesAutoUpdate(definition: UnitDefinition): boolean {
+  return settingsIn(definition, "other").some(({ key }) => key === "AutoUpdate");
 }
 
-function settingOf({ content }: Member): AutoUpdate | undefined {
-  const value = valueIn(content);
+function settingOf({ facts }: Member): AutoUpdate | undefined {
+  const value = facts.composeSection?.autoUpdate;
   const setting = value ? readAutoUpdate(value) : undefined;
   return setting && "calendar" in setting ? setting : undefined;
 }
 
 /** Tells whether a service has `auto-update: false`, which its unit has as an empty value. */
-function hasOptedOut({ content }: Member): boolean {
-  return valueIn(content) === "";
+function hasOptedOut({ facts }: Member): boolean {
+  return facts.composeSection?.autoUpdate === "";
 }

@@ -1,5 +1,6 @@
 import { startsWithPod } from "../../state/runs/launch.js";
-import { isFromFolder, parseUnit } from "../../state/units/unit-models.js";
+import { definitionOfUnit, factsOf } from "../../state/units/definitions.js";
+import { isFromFolder } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isOnDemand } from "../projects/index.js";
 import { isJob } from "./plan/is-job.js";
@@ -9,10 +10,10 @@ import { isJob } from "./plan/is-job.js";
  * MachineOf=, so it is no batch job. The settings of a deployment in progress count already.
  */
 export function isJobOnDemand(unit: string, view: ClusterView): boolean {
-  const content = view.units.get(unit)?.value.content ?? "";
-  if (!isFromFolder(content)) return false;
+  const file = view.units.get(unit)?.value;
+  if (file === undefined || !isFromFolder(file.content)) return false;
 
-  const { model, compose } = parseUnit(unit, content);
+  const { model, compose } = factsOf(definitionOfUnit(unit, file));
   if (model === undefined || compose === undefined) return false;
   if (!isJob({ model }) || startsWithPod(model) || model.fleet.machineOf.length === 0) return false;
 

@@ -7,7 +7,10 @@ import { whileReserved } from "../images/routes/reservation.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { killContainers } from "./controller/kill.js";
 import { DEFAULT_UPDATE } from "./plan/project-state.js";
+import { readRequest } from "./plan/submitted.js";
 import { homesOfServices } from "./plan/volume-homes.js";
+
+const defined = (services) => readRequest({ action: "up", services }).services;
 
 const web = (version: number, more = {}) => service("web", { version, ...more });
 const up = (...services) => ({ action: "up", services });
@@ -299,7 +302,7 @@ it("says which version each service has after a failure, and leaves a failed job
   const unit = (name: string) => world.reader.unit("shop", `shop-${name}@1.service`);
   expect(unit("migrate").containers[0].status).toBe("failed");
   // The previous version can still get replicas.
-  expect(unmetConditions(unit("web").model, world.view, world.models)).toEqual([]);
+  expect(unmetConditions(unit("web").model, world.view)).toEqual([]);
 });
 
 it("runs a completed job again on request", async () => {
@@ -366,7 +369,7 @@ it("places a deployed service's new volume where its next file lets it run", asy
   // `compose run` asks before the service is deployed, or while it has no replicas.
   await world.deploy({ action: "down" });
   for (const services of [[moved], [{ ...moved, instances: [] }]]) {
-    expect(homesOfServices("shop", { services }, world)).toEqual({ shop_new: "m2" });
+    expect(homesOfServices("shop", defined(services), world)).toEqual({ shop_new: "m2" });
   }
-  expect(() => homesOfServices("other", { services: [moved] }, world)).toThrow("is not a unit of");
+  expect(() => homesOfServices("other", defined([moved]), world)).toThrow("is not a unit of");
 });

@@ -30,6 +30,7 @@ import {
 import { type KillOptions, killContainers } from "./controller/kill.js";
 import { oneOffOf } from "./derived/one-off.js";
 import { allowedMachines } from "./plan/allowed-machines.js";
+import { readSubmitted } from "./plan/submitted.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
 import { checkImages } from "./update/check-images.js";
@@ -73,12 +74,17 @@ function planningRoutes(router: Router, deployer: Deployer, options: RouteOption
     .on("POST /flotilla/v1/deployments/:name/homes", async (call) => {
       const request = checked(HomesSchema, await readJson(call.request));
       await view.refresh();
-      sendJson(call.response, 200, homesOfServices(nameOf(call), request, options));
+      const services = request.services.map((service) => ({
+        ...service,
+        definition: readSubmitted(service),
+      }));
+      sendJson(call.response, 200, homesOfServices(nameOf(call), services, options));
     })
     .on("POST /flotilla/v1/deployments/:name/machines", async (call) => {
       const request = checked(AllowedMachinesSchema, await readJson(call.request));
       await view.refresh();
-      sendJson(call.response, 200, allowedMachines(nameOf(call), request, view));
+      const definitions = request.services.map(readSubmitted);
+      sendJson(call.response, 200, allowedMachines(nameOf(call), definitions, view));
     })
     .on("POST /flotilla/v1/deployments/:name/one-off", async (call) => {
       const request = checked(OneOffSchema, await readJson(call.request));

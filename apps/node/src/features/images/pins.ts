@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client/internal";
+import { type Pins, splitPins } from "@flotilla/client/internal";
 import {
   type Claim,
   claimsByName,
@@ -23,10 +23,14 @@ export const ACI_PIN = "aci:image";
 
 /** Returns the digests that a unit file pins, by canonical reference. */
 export function pinnedImages(content: string): Map<string, string> {
+  return imagesIn(splitPins(content).pins);
+}
+
+/** Returns the digests among some pins, by canonical reference. */
+export function imagesIn(pins: Pins): Map<string, string> {
   const prefix = imagePin("");
-  const pins = Object.entries(splitPins(content).pins);
   return new Map(
-    pins
+    Object.entries(pins)
       .filter(([key, digest]) => key.startsWith(prefix) && isDigest(digest))
       .map(([key, digest]) => [key.slice(prefix.length), digest]),
   );

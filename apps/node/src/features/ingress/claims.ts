@@ -1,9 +1,16 @@
 import { splitPins } from "@flotilla/client/internal";
 import { composeServiceOf } from "@flotilla/client/internal/status";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
-import { type IngressRule, parseUnitFile, parseUnitName } from "@flotilla/units";
-import { readIngressRule } from "@flotilla/units/internal";
+import { type IngressRule, parseUnitName } from "@flotilla/units";
+import {
+  readDefinition,
+  renderDefinition,
+  ruleOf,
+  settingsIn,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
 import { COPY_PIN } from "../../state/units/copy-pin.js";
+import { factsOf } from "../../state/units/definitions.js";
 import { withContainers } from "../../state/units/pods.js";
 import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
@@ -20,16 +27,6 @@ export interface Claim {
   readonly copyOf?: string | undefined;
   /** This release cannot read the unit's file, so the rule may lack a protection. */
   readonly isUnreadable?: boolean;
-}
-
-/** An `Ingress=` line as it is written. `start` and `end` are offsets in the file. */
-export interface IngressLine {
-  readonly start: number;
-  readonly end: number;
-  /** With their quotes. */
-  readonly words: readonly string[];
-  /** The rule without the words that are invalid. Undefined if its address is. */
-  readonly rule: IngressRule | undefined;
 }
 
 /** The specifiers whose values differ among instances. */
@@ -55,13 +52,20 @@ export function claimsIn(name: string, content: string, parsed?: ParsedUnit): Cl
   const { model, compose, folder } = parsed ?? parseUnit(name, content);
   const copyOf = splitPins(content).pins[COPY_PIN];
   if (model === undefined) {
-    const rules = ingressLines(content).flatMap(({ rule }) => rule ?? []);
+    const rules = settingsIn(readDefinition(name, content), "route").flatMap(
+      (route) => ruleOf(route) ?? [],
+    );
     return claimsOf(name, rules, { compose, folder, copyOf, isUnreadable: true });
   }
   const inPod = (model.pod?.containers ?? []).flatMap((one) =>
     claimsIn(one.model.name.name, one.content).map((claim) => ({ ...claim, copyOf })),
   );
   return [...claimsOf(name, model.flotilla.ingress ?? [], { compose, folder, copyOf }), ...inPod];
+}
+
+/** Like {@link claimsIn}, for the definition of a project's unit. */
+export function claimsOfDefinition(definition: UnitDefinition): Claim[] {
+  return claimsIn(definition.name, renderDefinition(definition), factsOf(definition));
 }
 
 /** Returns the units that some files define, including the containers of pods. */
@@ -87,26 +91,6 @@ function commonClaims(template: string, content: string): Claim[] {
   return first
     .filter(({ rule }) => others.has(JSON.stringify(rule)))
     .map((claim) => ({ ...claim, unit: claim.owner }));
-}
-
-/** Finds the `Ingress=` lines of any file, even of an invalid one, and of a pod's containers. */
-export function ingressLines(content: string): IngressLine[] {
-  return parseUnitFile(content)
-    .assignments.filter(({ section, key }) => /(^|:)X-Flotilla$/.test(section) && key === "Ingress")
-    .map(({ start, end, value }) => {
-      const words = value.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? [];
-      const plain = words.map((word) => word.replaceAll('"', "").replaceAll("%%", "%"));
-      return { start, end, words, rule: readValidPart(plain) };
-    });
-}
-
-function readValidPart(words: readonly string[]): IngressRule | undefined {
-  const rule = readIngressRule(words);
-  if (!("message" in rule)) return rule;
-  if (rule.word > 0) return readValidPart(words.filter((_, index) => index !== rule.word));
-  // Only the port may be missing.
-  const withPort = readIngressRule([words[0] ?? "", "1"]);
-  return "message" in withPort ? undefined : withPort;
 }
 
 /** Returns the service whose unit would have this name in a project. That unit need not exist. */

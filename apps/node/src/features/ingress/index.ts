@@ -60,7 +60,7 @@ import { ProxyWatchdog } from "./watchdog/proxy-watchdog.js";
 import { backendsRoute } from "./watchdog/route.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
-export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
+export { type Claim, claimsIn, claimsOfDefinition } from "./claims.js";
 export { acceptLaunch, closureController, launchConsequences } from "./closures.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { deployedExposures, type Exposure, exposureOf } from "./exposure.js";

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Consequence } from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
 import { attachmentOf } from "@flotilla/units/internal";
+import { factsOf } from "../../state/units/definitions.js";
 import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { FeatureContext } from "../feature.js";
@@ -34,7 +35,7 @@ export async function publishedPorts(source: Source): Promise<Exposure[]> {
     const groups = (await revisions.stored(project)).flatMap((revision) => revision.groups);
     for (const { service } of down) {
       const last = groups.findLast((group) => group.service === service);
-      const ports = last && portsOf(last.name, parseUnit(last.name, last.content));
+      const ports = last && portsOf(last.name, factsOf(last.definition));
       if (ports) found.push(ports);
     }
   }

@@ -1,18 +1,18 @@
 import type { FeatureDefinition } from "../feature.js";
 import { secretsFeature } from "../secrets/index.js";
-import { PodController } from "./controller/pod-controller.js";
-import { bringPodUp, untilContainersFollow } from "./unit-writes.js";
+import { PodController } from "./controller.js";
+import { bringPodUp } from "./unit-writes.js";
 
-export { containerChanges, containerFile } from "./controller/container-records.js";
+export { containerChanges, containerFile } from "./container-records.js";
+export { withPodMembers } from "./member-writes.js";
 
-/** Pods: the leader derives the units of their containers from the pod's file. */
+/** Pods: the units of their containers are derived from the pod's file, and written with it. */
 export const podsFeature: FeatureDefinition = {
   name: "pods",
   needs: { secrets: secretsFeature },
   open: async (context) => ({
     unitRoutes: {
       beforeDesired: (name, desired) => bringPodUp(name, desired, context),
-      afterWrite: (name) => untilContainersFollow(name, context),
     },
     start({ engine }) {
       if (engine === undefined) return;

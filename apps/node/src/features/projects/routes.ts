@@ -5,6 +5,7 @@ import type {
   ProjectResourceKind,
 } from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
+import { renderDefinition } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { isReader } from "../../api/auth/readers/index.js";
 import { checked } from "../../api/checked.js";
@@ -108,10 +109,10 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
           checked(RevisionNumber, call.parameters["revision"]),
         ];
         const groups = groupsOfRevision(project, await revisions.all(project), number);
-        const files = groups.map(({ name, service, content }) => ({
+        const files = groups.map(({ name, service, definition }) => ({
           unit: name,
           service,
-          content,
+          content: renderDefinition(definition),
         }));
         sendJson(call.response, 200, files);
       },

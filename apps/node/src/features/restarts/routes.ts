@@ -87,7 +87,7 @@ function partsOf(
     if (file === undefined || !runs || !wanted.has(unit)) return [];
     const { model } = models.get(unit, file);
     const machines = [...(view.states.get(unit)?.keys() ?? [])]
-      .filter((machine) => holdingConditions(model, machine, view, models).length === 0)
+      .filter((machine) => holdingConditions(model, machine, view).length === 0)
       .sort();
     if (machines.length === 0) return [];
     if (!model?.fleet.global) return [{ unit, restarted: false }];

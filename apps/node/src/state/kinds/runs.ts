@@ -142,9 +142,9 @@ const schemas = {
     /** Changes each time that the unit is launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
     ...(StoredRunSchema.entries as Record<never, never>),
-    /** A pod's: changes with each request, also one that repeats the last. See `requestOf`. */
+    /** A pod's: changes with each request, also one that repeats the last. */
     request: v.exactOptional(v.string()),
-    /** A pod's container's: the request of the pod that it has followed. See `followsPod`. */
+    /** A pod's container's: the request of the pod that it has followed. See features/pods. */
     follows: v.exactOptional(v.string()),
     /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
     updateStop: v.exactOptional(

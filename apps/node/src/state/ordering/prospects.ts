@@ -6,7 +6,6 @@ import { failureCauseOf, isServing, readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { recordedRunOf } from "../runs/run-record.js";
-import { isPendingContainer } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { isHopeless, launchedOf, unmetConditions, waitOf } from "./start-conditions.js";
@@ -31,9 +30,8 @@ export function prospectOf(
   visited: ReadonlySet<string> = new Set(),
 ): Prospect {
   const { unit, state } = condition;
-  if (isHopeless(condition, view, models)) return "hopeless";
+  if (isHopeless(condition, view)) return "hopeless";
   if (state === "completed" || visited.has(unit)) return "unknown";
-  if (isPendingContainer(unit, view, models)) return "starting";
 
   const path = new Set([...visited, unit]);
   const prospects = launchedOf(unit, view).flatMap((name) => {
@@ -77,7 +75,7 @@ function beforeStart(
 
   const model = modelOf(name, view, models);
   if (model === undefined || waitOf(recordedRunOf(view, name)) !== "conditions") return "starting";
-  const isUnderWay = unmetConditions(model, view, models).every(
+  const isUnderWay = unmetConditions(model, view).every(
     (condition) => prospectOf(condition, view, models, visited) === "starting",
   );
   return isUnderWay ? "starting" : "unknown";

@@ -1,10 +1,9 @@
 import { withPodContainers } from "@flotilla/units/internal";
-import { pino } from "pino";
 import { describe, expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
-import { PodController } from "../../features/pods/controller/pod-controller.js";
+import { withPodMembers } from "../../features/pods/member-writes.js";
 import { parseUnit, UnitModels } from "../units/unit-models.js";
-import { unitHash } from "../writes/registry.js";
+import { Registry } from "../writes/registry.js";
 import { prospectOf } from "./prospects.js";
 import { describeConditions, isHopeless, unmetConditions } from "./start-conditions.js";
 
@@ -27,7 +26,7 @@ function isMet(condition: string, states: readonly (object | undefined)[], since
   }
   const content = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=db@.container ${condition}\n`;
   const { model } = parseUnit("web.service", content);
-  return unmetConditions(model, view, new UnitModels(), () => since).length === 0;
+  return unmetConditions(model, view, () => since).length === 0;
 }
 
 it.each([
@@ -98,90 +97,40 @@ describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in 
   const POD = "app-pod@1.service";
   const waits = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=${unit} healthy optional\n`;
 
-  async function startWorld() {
+  async function startWorld(container: string, lines = "") {
     const state = await startImageState("m1");
-    const { store, keys, view, models, put } = state;
-    const { revision: leadership } = await store.put(keys.engine, "m1");
-    const pods = new PodController({ ...state, log: pino({ level: "silent" }) });
+    const { view } = state;
+    const registry = new Registry({ ...state, store: withPodMembers(state.store, state) });
+    const content = `[Container]\nImage=app\nPod=app@.pod\n${lines}`;
+    const pod = withPodContainers("[Pod]\n", [{ file: `${container}@.container`, content }]);
+    await registry.putUnit(POD, pod, "loaded", { replace: false });
     return {
-      put,
-      lead: () => pods.run(leadership),
-      isStarting: () => prospectOf({ unit, state: "healthy" }, view, models) === "starting",
-      async putPod(name: string, containers: string[], lines = "") {
-        const files = containers.map((container) => ({
-          file: `${container}@.container`,
-          content: `[Container]\nImage=app\nPod=${name}@.pod\n${lines}`,
-        }));
-        const content = withPodContainers("[Pod]\n", files);
-        await put("unit", `${name}-pod@1.service`, { content, hash: unitHash(content) });
-      },
+      registry,
       /** A unit that ran before and one whose condition is optional must decide alike. */
       isAwaited() {
         const { model } = parseUnit("web.service", waits);
-        const isUnmet = unmetConditions(model, view, models).length > 0;
-        expect(isHopeless(model.flotilla.waitFor[0], view, models)).toBe(!isUnmet);
+        const isUnmet = unmetConditions(model, view).length > 0;
+        expect(isHopeless(model.flotilla.waitFor[0], view)).toBe(!isUnmet);
         return isUnmet;
       },
     };
   }
 
-  it("is awaited from the pod's launch, before the container exists", async () => {
-    const { put, putPod, isAwaited } = await startWorld();
-    await putPod("app", ["db"]);
+  it("is awaited from the pod's launch, until the container is stopped", async () => {
+    const { registry, isAwaited } = await startWorld("db");
     expect(isAwaited()).toBe(false);
-    await put("desired", POD, { state: "launched" });
+    await registry.setDesired(POD, "launched");
     expect(isAwaited()).toBe(true);
-  });
-
-  it("is awaited from the pod's launch, while the container is still stopped", async () => {
-    const { put, putPod, lead, isAwaited } = await startWorld();
-    await putPod("app", ["db"]);
-    await put("desired", POD, { state: "loaded" });
-    await lead();
-    expect(isAwaited()).toBe(false);
-    await put("desired", POD, { state: "launched" });
-    expect(isAwaited()).toBe(true);
-
-    // The container is stopped by itself, and its pod stays launched.
-    await lead();
-    await put("desired", DB, { state: "loaded" });
+    await registry.setDesired(DB, "loaded");
     expect(isAwaited()).toBe(false);
   });
 
-  it("counts as starting before the leader has launched the container", async () => {
-    const world = await startWorld();
-    await world.putPod("app", ["db"]);
-    await world.put("desired", POD, { state: "loaded" });
-    await world.lead();
-    expect(world.isStarting()).toBe(false);
-    await world.put("desired", POD, { state: "launched" });
-    expect(world.isStarting()).toBe(true);
-  });
-
-  it("is awaited while the container still belongs to its previous pod", async () => {
-    const { put, putPod, lead, isAwaited } = await startWorld();
-    await putPod("old", ["db", "side"]);
-    await put("desired", "old-pod@1.service", { state: "loaded" });
-    await lead();
-    await putPod("app", ["db"]);
-    await put("desired", POD, { state: "launched" });
-    expect(isAwaited()).toBe(false);
-    await putPod("old", ["side"]);
-    expect(isAwaited()).toBe(true);
-  });
-
-  it("is not awaited once the leader has left the container stopped", async () => {
-    const { put, putPod, lead, isAwaited } = await startWorld();
-    await putPod("app", ["db"], "StartWithPod=no\n");
-    await put("desired", POD, { state: "launched" });
-    await lead();
-    expect(isAwaited()).toBe(false);
-  });
-
-  it("is not awaited for the sake of other containers", async () => {
-    const { put, putPod, isAwaited } = await startWorld();
-    await putPod("app", ["side"]);
-    await put("desired", POD, { state: "launched" });
+  it.each([
+    ["if the container does not start with its pod", "db", "StartWithPod=no\n"],
+    ["for the sake of other containers", "side", ""],
+  ])("is not awaited %s", async (_, container, lines) => {
+    const { registry, isAwaited } = await startWorld(container, lines);
+    await registry.setDesired(POD, "launched");
     expect(isAwaited()).toBe(false);
   });
 });

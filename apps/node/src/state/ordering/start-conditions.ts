@@ -5,7 +5,7 @@ import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
 import type { Run } from "../runs/run-record.js";
-import { isPendingContainer, withContainers } from "../units/pods.js";
+import { withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
@@ -37,12 +37,9 @@ export function waitOf(
 export function unmetConditions(
   { flotilla }: Waiting,
   view: ClusterView,
-  models: UnitModels,
   sinceRevision: (machine: string) => number = () => 0,
 ): readonly StartCondition[] {
-  return (flotilla.waitFor ?? []).filter(
-    (condition) => !isMet(condition, view, models, sinceRevision),
-  );
+  return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
 }
 
 /** Returns the conditions for which a machine is holding back the start of a launched unit. */
@@ -50,11 +47,10 @@ export function holdingConditions(
   model: UnitModel | undefined,
   machine: string,
   view: ClusterView,
-  models: UnitModels,
 ): readonly StartCondition[] {
   if (model === undefined) return [];
   const isStarted = view.states.get(model.name.name)?.get(machine)?.value.launched;
-  return isStarted ? [] : unmetConditions(model, view, models);
+  return isStarted ? [] : unmetConditions(model, view);
 }
 
 /** Returns the start conditions of a unit and of its pod's containers. */
@@ -83,18 +79,13 @@ export function completedJobsBefore(
 }
 
 /** Tells whether an unmet condition stays so until a command starts its unit. */
-export function isHopeless(
-  { unit, state }: StartCondition,
-  view: ClusterView,
-  models: UnitModels,
-): boolean {
+export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
   const launched = launchedOf(unit, view);
   const isOver = (name: string): boolean => {
     const run = runOf(view, name);
     return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
   };
-  const isDown = launched.every(isOver) || (state === "completed" && launched.some(isOver));
-  return isDown && !isPendingContainer(unit, view, models);
+  return launched.every(isOver) || (state === "completed" && launched.some(isOver));
 }
 
 /** Describes each distinct condition, as in "db@.service to be healthy". */
@@ -107,7 +98,6 @@ export function describeConditions(conditions: readonly StartCondition[]): strin
 function isMet(
   { unit, state, optional }: StartCondition,
   view: ClusterView,
-  models: UnitModels,
   sinceRevision: (machine: string) => number,
 ): boolean {
   const launched = launchedOf(unit, view);
@@ -117,7 +107,7 @@ function isMet(
       .map(([, { value }]) => value);
   const isLost = (name: string): boolean =>
     isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
-  if (optional && launched.every(isLost) && !isPendingContainer(unit, view, models)) return true;
+  if (optional && launched.every(isLost)) return true;
   if (state === "completed") {
     // A deployment whose job fails leaves the dependants as they were, and they must still scale and restart.
     const isDone = (name: string): boolean =>

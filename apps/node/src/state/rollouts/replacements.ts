@@ -6,7 +6,7 @@ import { isRestarting, isServing, readinessOf } from "../readiness.js";
 import type { Records, StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { runOf } from "../runs/run.js";
-import { followsPod, podOf } from "../units/pods.js";
+import { podOf } from "../units/pods.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { withTemplate } from "../view/topics.js";
 
@@ -57,10 +57,7 @@ export function formerPortsOf(view: ClusterView, unit: string): readonly number[
 export function isStoppedForUpdate(view: ClusterView, unit: string): boolean {
   const pod = podOf(view.units.get(unit)?.value.content)?.unit;
   const run = runOf(view, pod ?? unit);
-  if (run.type === "stopped") return run.by === "update";
-
-  // A container is launched a moment after its pod.
-  return pod !== undefined && launchOf(view, pod) !== undefined && !followsPod(unit, pod, view);
+  return run.type === "stopped" && run.by === "update";
 }
 
 /** Returns the condition of the run that replaces the old one. The view must follow the unit. */

@@ -1,5 +1,4 @@
 import type { RunReport } from "../kinds/runs.js";
-import { isBehindPod } from "../units/pods.js";
 import type { GuardedWrite } from "../writes/guarded-writes.js";
 import { launchOf } from "./launch.js";
 import { recordedRunOf, withProgress } from "./run-record.js";
@@ -38,7 +37,7 @@ export function interruptRun(
   const { view } = store;
   const run = recordedRunOf(view, unit);
   if (run === undefined || run.outcome?.as === "job") return undefined;
-  if (view.machines.get(machine)?.value.schedulable || isBehindPod(unit, view)) return undefined;
+  if (view.machines.get(machine)?.value.schedulable) return undefined;
 
   const report = view.states.get(unit)?.get(machine)?.value.run ?? reportOf(run);
   if (report === undefined || report.launch !== launchOf(view, unit)) return undefined;

@@ -1,5 +1,15 @@
-import { readDefinition, renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
+import { splitPins } from "@flotilla/client/internal";
+import {
+  readDefinition,
+  renderDefinition,
+  repin,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
+import { CONFINED_PIN } from "../capabilities/confined.js";
+import type { UnitRecord } from "../records.js";
+import { inheritHash, unitHash } from "./unit-hash.js";
 import { type ParsedUnit, parseUnit, type UnitModels } from "./unit-models.js";
+import type { NamedFile } from "./unit-resolver.js";
 
 const loaded = new WeakMap<UnitDefinition, ParsedUnit>();
 const stored = new WeakMap<object, UnitDefinition>();
@@ -11,6 +21,13 @@ const stored = new WeakMap<object, UnitDefinition>();
 export function factsOf(definition: UnitDefinition, unit: string = definition.name): ParsedUnit {
   const load = (): ParsedUnit => parseUnit(unit, renderDefinition(definition));
   return unit === definition.name ? loaded.getOrInsertComputed(definition, load) : load();
+}
+
+/** Returns the facts of each container in a valid pod, or else those of the unit itself. */
+export function containerFactsOf(definition: UnitDefinition): ParsedUnit[] {
+  const facts = factsOf(definition);
+  const containers = facts.model?.pod?.containers;
+  return containers?.map(({ model, content }) => parseUnit(model.name.name, content)) ?? [facts];
 }
 
 /**
@@ -30,4 +47,34 @@ export function definitionOfUnit(
   stored.set(facts ?? file, definition);
   if (facts !== undefined) loaded.set(definition, facts);
   return definition;
+}
+
+/** Returns the hash that identifies the containers of a definition. */
+export function hashOf(definition: UnitDefinition): string {
+  return fileOf(definition).hash;
+}
+
+/** Returns a definition with the hash of `predecessor`. Both must describe the same container. */
+export function withHashOf(
+  definition: UnitDefinition,
+  predecessor: UnitDefinition,
+): UnitDefinition {
+  const content = inheritHash(renderDefinition(definition), renderDefinition(predecessor));
+  return repin(definition, splitPins(content).pins);
+}
+
+/** Renders a definition for the parts of the daemon that check any unit's file. */
+export function namedFileOf(definition: UnitDefinition): NamedFile {
+  return { name: definition.name, content: renderDefinition(definition) };
+}
+
+/** Renders a definition as the file that the engine gets. */
+export function fileOf(definition: UnitDefinition): UnitRecord {
+  const content = renderDefinition(definition);
+  return { content, hash: unitHash(content) };
+}
+
+/** Tells whether a caller that is limited to a project has deployed a definition. */
+export function isConfinedDefinition({ pins }: UnitDefinition): boolean {
+  return Object.hasOwn(pins, CONFINED_PIN);
 }

@@ -7,7 +7,7 @@ import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
 import type { Desired } from "../records.js";
 import type { Fence, Fencing } from "../writes/registry.js";
 import { refuseLargeFile } from "./unit-limits.js";
-import { parseUnit } from "./unit-models.js";
+import { type ParsedUnit, parseUnit } from "./unit-models.js";
 
 /** The facts about a caller that resolvers need. */
 export interface Submitter {
@@ -39,6 +39,8 @@ export type UnitAdmission = (
 export interface ResolveRequest extends Submitter {
   readonly name: string;
   readonly model: UnitModel;
+  /** The other facts of its file. */
+  readonly facts: ParsedUnit;
   /** The unit file as it was submitted. */
   readonly content: string;
   /** Pins that the file already has, as when an instance is made from a stored template. Keep them. */
@@ -167,11 +169,11 @@ async function pinUnit(
   // A pod has the pins of all its containers, so it goes only where all of them can run.
   const parts = [{ model, content }, ...(model.pod?.containers ?? [])];
   const resolved = await Promise.all(
-    parts.flatMap(({ model, content }) =>
-      resolvers.map((resolve) =>
-        resolve({ ...caller, name: model.name.name, model, content, pins }),
-      ),
-    ),
+    parts.flatMap(({ model, content }) => {
+      const { name } = model.name;
+      const request = { ...caller, name, model, facts: parseUnit(name, content), content, pins };
+      return resolvers.map((resolve) => resolve(request));
+    }),
   );
   const network = attachmentOf(model)?.requiresNetwork ? { "network:container": "required" } : {};
   const waitFor = parts.some((part) => part.model.flotilla.waitFor) && {

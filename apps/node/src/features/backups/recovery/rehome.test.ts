@@ -3,7 +3,7 @@ import { pino } from "pino";
 import { describe, expect, it } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
 import { unitHash } from "../../../state/units/unit-hash.js";
-import { PodController } from "../../pods/controller/pod-controller.js";
+import { PodController } from "../../pods/controller.js";
 import { Binder } from "../../volumes/controller/binder.js";
 import { listItems } from "../items.js";
 import { editRecords } from "./rehome.js";

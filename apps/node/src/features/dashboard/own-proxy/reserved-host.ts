@@ -3,7 +3,6 @@
 import { composeServiceOf } from "@flotilla/client/internal/status";
 import { NodeError } from "../../../errors.js";
 import { DASHBOARD_UNIT } from "../../../state/units/reserved-units.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { fenceFor, type UnitResolver } from "../../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Fencing } from "../../../state/writes/registry.js";
@@ -12,14 +11,14 @@ import { ownProxyOf } from "../records.js";
 
 /** Refuses a route with the host name under which the user's own proxy serves the dashboard. */
 export function reservedHostResolver(view: ClusterView): UnitResolver {
-  return async ({ name, model, content }) => {
+  return async ({ name, model, facts }) => {
     const proxy = ownProxyOf(view);
     // The dashboard's own route replaces the proxy.
     if (proxy === undefined || name === DASHBOARD_UNIT) return {};
     const host = withoutPort(proxy.host);
     if (!model.flotilla.ingress?.some((rule) => rule.host === host)) return {};
 
-    const service = composeServiceOf(parseUnit(name, content))?.service;
+    const service = composeServiceOf(facts)?.service;
     const subject = service ? `service ${service}` : name;
     throw new NodeError("bad-unit", `${subject}: ${host} is the dashboard's host name`, {
       hint: "use another host name, or run flotilla dashboard unexpose",

@@ -1,9 +1,9 @@
 import type { Warning } from "@flotilla/client";
-import { withRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
+import { renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
 import { checkUnit } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { resolveUnit, type UnitResolver } from "../../../state/units/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import type { FeatureContext } from "../../feature.js";
@@ -11,6 +11,8 @@ import { deployedGroups, type Projects } from "../../projects/index.js";
 import { withInPlaceFiles } from "../plan/in-place.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";
+import { renderedRun } from "../plan/stored-program.js";
+import { readSubmitted } from "../plan/submitted.js";
 import type { Candidate } from "../protection/candidate.js";
 import { groupsAfter } from "./revision.js";
 import { refuseLargeRevision } from "./revision-size.js";
@@ -38,7 +40,7 @@ export async function admit(
   // pass, but only one that passes frees its share of the limits.
   const confined = caller.project === undefined ? [] : program.runs;
   const runs = confined.filter(
-    (file) => file.instances !== 0 || confinement.review(project, [file]).length === 0,
+    (file) => file.instances !== 0 || confinement.review(project, [renderedRun(file)]).length === 0,
   );
   refuseUnconfined(confinement, project, runs);
   if (caller.project !== undefined) refuseReadOnlyTargets(project, program, options);
@@ -76,12 +78,15 @@ async function pinFiles(
   const warn = (line: Warning): void => {
     warnings.add(line);
   };
-  const pin = async ([name, given]: [string, string]): Promise<[string, string]> => {
-    const content = recreated.includes(name) ? withRecreateMark(given, id) : given;
+  const pin = async (given: UnitDefinition): Promise<[string, UnitDefinition]> => {
+    const { name } = given;
+    const definition = recreated.includes(name) ? { ...given, recreatedBy: id } : given;
+    const content = renderDefinition(definition);
     checkUnit(parseUnitName(name), content);
-    return [name, await resolveUnit(resolvers, name, content, warn, submitter)];
+    const pinned = await resolveUnit(resolvers, name, content, warn, submitter);
+    return [name, readSubmitted({ unit: name, content: pinned })];
   };
-  const entries = await Promise.all(Object.entries(program.files).map(pin));
+  const entries = await Promise.all(Object.values(program.files).map(pin));
   return { pinned: Object.fromEntries(entries), warnings: [...warnings] };
 }
 
@@ -91,8 +96,8 @@ function modelsAfter({ tasks, files }: Program): Map<string, UnitModel | undefin
   const steps = tasks.flatMap((task) => task.steps);
   const destroyed = steps.flatMap((step) => (step.type === "destroy" ? step.units : []));
   for (const name of destroyed) models.set(name, undefined);
-  for (const [name, content] of Object.entries(files)) {
-    models.set(name, parseUnit(name, content).model);
+  for (const [name, definition] of Object.entries(files)) {
+    models.set(name, factsOf(definition).model);
   }
   return models;
 }
@@ -103,7 +108,7 @@ export function refuseUnconfined(
   project: string,
   runs: Program["runs"],
 ): void {
-  const refusals = runs.length === 0 ? [] : confinement.review(project, runs);
+  const refusals = runs.length === 0 ? [] : confinement.review(project, runs.map(renderedRun));
   if (refusals.length === 0) return;
   throw new NodeError("not-allowed", `the deployment is not allowed in project ${project}`, {
     diagnostics: refusals.map(

@@ -4,7 +4,10 @@ import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** Throws NodeError if the cluster could fail to undo an `up` that asks to be atomic. */
-export function checkAtomic({ atomic, until = "ready" }: UpRequest, view: ClusterView): void {
+export function checkAtomic(
+  { atomic, until = "ready" }: Pick<UpRequest, "atomic" | "until">,
+  view: ClusterView,
+): void {
   if (!atomic) return;
   if (until !== "ready") {
     throw new NodeError("bad-request", "an atomic up must wait until its services are ready", {

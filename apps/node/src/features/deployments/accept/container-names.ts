@@ -1,4 +1,5 @@
 import { dockerContainers, isExpired } from "@flotilla/client/internal/docker";
+import { renderDefinition } from "@flotilla/units/internal";
 import { UnitReader } from "../../../api/unit-info.js";
 import { NodeError } from "../../../errors.js";
 import { claimFence } from "../../../state/data/claims.js";
@@ -44,8 +45,8 @@ export function refuseSecondContainers(program: Program, { view }: Pick<Source, 
   // In a folder, each instance has a file of its own.
   const written = program.plan.services.flatMap(({ unit, instances }) =>
     instances.flatMap((name) => {
-      const content = program.files[unit ?? templateOf(name)];
-      return content === undefined ? [] : { name, content };
+      const definition = program.files[unit ?? templateOf(name)];
+      return definition === undefined ? [] : { name, content: renderDefinition(definition) };
     }),
   );
   refuseSecondContainer(written, view, destroyedUnits(program));

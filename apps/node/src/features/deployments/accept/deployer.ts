@@ -14,6 +14,7 @@ import { reserveAsCopy } from "../copies/reserve-name.js";
 import { scaleAsUp } from "../derived/scale.js";
 import type { Program } from "../plan/program.js";
 import type { Request, Submission } from "../plan/request.js";
+import { type ReadRequest, readRequest } from "../plan/submitted.js";
 import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
 import { acceptLaunches } from "../protection/review-reopenings.js";
@@ -58,9 +59,10 @@ export class Deployer {
   /** Plans a deployment, and changes nothing. The machines check its data, and estimate a pause. */
   async plan(
     project: string,
-    request: Submission["request"],
+    submitted: Submission["request"],
     caller: Caller,
   ): Promise<DeploymentPlan> {
+    const request = readRequest(submitted);
     const { coordinator, view } = this.#parts;
     const planOf = ({ program, copy }: Planned): DeploymentPlan => ({
       ...program.plan,
@@ -144,7 +146,7 @@ export class Deployer {
     const known = deployments.find(project, id);
     if (known?.record.tasks !== undefined) return this.#submitted(known);
 
-    const given = body.request;
+    const given = readRequest(body.request);
     const looksUp = given.action === "up" && given.lookUpTags && caller.project === undefined;
     const request = looksUp ? await withTagsLookedUp(given, this.#parts.resolvers) : given;
     const staged = stagedDigests(known?.record ?? {});
@@ -322,7 +324,7 @@ export class Deployer {
 
   async #plan(
     project: string,
-    request: Submission["request"],
+    request: ReadRequest,
     caller: Caller,
     staged: TagDigests = {},
   ): Promise<Planned> {
@@ -337,7 +339,7 @@ export class Deployer {
   }
 
   /** Completes a request from what the project has deployed. */
-  #expand(project: string, request: Submission["request"], caller: Caller): Request {
+  #expand(project: string, request: ReadRequest, caller: Caller): Request {
     if (request.action === "update") return updateAsUp(project, request, caller, this.#parts);
     if (request.action === "scale") return scaleAsUp(project, request, this.#parts);
     return withDefaultSelection(project, request, this.#parts);

@@ -1,4 +1,4 @@
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { requireNetworks } from "../../network/index.js";
 import { resourceId, resourcesOf } from "../../projects/index.js";
 import type { Planned } from "../protection/candidate.js";
@@ -19,8 +19,8 @@ export function requireExternalNetworks(
   const external = ids.filter((id) => id.startsWith("network/"));
   if (external.length === 0) return;
 
-  const names = Object.entries(program.files)
-    .flatMap(([name, content]) => parseUnit(name, content).model ?? [])
+  const names = Object.values(program.files)
+    .flatMap((definition) => factsOf(definition).model ?? [])
     .flatMap((model) => resourcesOf(model))
     .flatMap((resource) => (external.includes(resourceId(resource)) ? resource.name : []));
   requireNetworks({ project, names, isLimited: caller.project !== undefined }, parts, ownership);

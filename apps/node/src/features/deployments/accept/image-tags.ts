@@ -31,7 +31,7 @@ export async function tagScope(
 
   // A copy of a checkpoint inherits the digests that the checkpoint's revision has pinned.
   const stored = (await revisions.stored(from)).find(({ revision }) => revision === checkpointOf);
-  const digests = tagsIn((stored?.groups ?? []).map(({ content }) => content));
+  const digests = tagsIn((stored?.groups ?? []).map(({ definition }) => definition));
   const revision = view.records.checkpoint.get(checkpoint.id)?.createRevision ?? 0;
   const inherited: TagScope["inherited"] = (tag) => {
     const digest = digests[tag];

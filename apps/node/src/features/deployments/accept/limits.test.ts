@@ -1,3 +1,4 @@
+import { readDefinition } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
 import { refuseLargeRevision } from "./revision-size.js";
@@ -25,9 +26,13 @@ it("refuses a project whose revision could not be stored, counting the services 
 });
 
 it("lets a project that is too large already change, but not grow", () => {
-  const deployed = [{ name: "web.service", content: text(1100), units: {} }];
+  const deployed = [
+    { name: "web.service", definition: readDefinition("web.service", text(1100)), units: {} },
+  ];
   const update = (content: string) => () =>
-    refuseLargeRevision("shop", deployed, [{ ...deployed[0], content }]);
+    refuseLargeRevision("shop", deployed, [
+      { ...deployed[0], definition: readDefinition("web.service", content) },
+    ]);
   expect(update("y".repeat(1100 * 1024))).not.toThrow();
   expect(update(text(1101))).toThrow("would have 1102 KiB");
 });

@@ -1,11 +1,13 @@
-import type { WantedService, Warning } from "@flotilla/client";
+import type { Warning } from "@flotilla/client";
 import { concurrently, isOneOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../../../state/units/unit-resolver.js";
 import { tagsIn } from "../plan/pinned-tags.js";
-import type { UnattendedUp } from "../plan/request.js";
+import type { DefinedService, UnattendedUp } from "../plan/request.js";
+import { readSubmitted } from "../plan/submitted.js";
 
 /**
  * Returns an `up` with the digests that its tags have now, for the containers whose Pull= may ask a registry.
@@ -19,16 +21,17 @@ export async function withTagsLookedUp(
   const questions = new Map(containers.map((model) => [questionOf(model), model.name.name]));
 
   const warnings = new Set<Warning>();
-  const answers: string[] = [];
+  const answers: UnitDefinition[] = [];
   await concurrently([...questions], async ([question, unit]) => {
-    answers.push(await resolveUnit(resolvers, unit, question, (line) => void warnings.add(line)));
+    const content = await resolveUnit(resolvers, unit, question, (line) => void warnings.add(line));
+    answers.push(readSubmitted({ unit, content }));
   });
   return { ...request, images: tagsIn(answers), warnings: [...warnings] };
 }
 
 /** Lists the containers of a service that may get a new file, unless the cluster's image is enough for them. */
-function askingContainers({ unit, content, recreate }: WantedService): UnitModel[] {
-  const { model } = parseUnit(unit, content);
+function askingContainers({ definition, recreate }: DefinedService): UnitModel[] {
+  const { model } = factsOf(definition);
   if (model === undefined || recreate === "never") return [];
 
   return withContainers(model).filter(({ name, container }) => {

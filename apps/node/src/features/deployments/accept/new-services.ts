@@ -1,4 +1,5 @@
-import { parseUnit } from "../../../state/units/unit-models.js";
+import type { UnitDefinition } from "@flotilla/units/internal";
+import { factsOf } from "../../../state/units/definitions.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { isThere, unchanged } from "../../../state/writes/registry.js";
 import { isTimer } from "../plan/names.js";
@@ -21,7 +22,7 @@ export function newServiceWrites(
     .filter(({ action }) => action === "create")
     .flatMap(({ steps }) => steps.flatMap((step) => (step.type === "put" ? step : [])))
     .filter(({ file = "" }) => file !== "" && !isTimer(file))
-    .filter(({ file = "" }) => !removesUnits || mountsData(file, files[file] ?? ""))
+    .filter(({ file = "" }) => !removesUnits || mountsData(files[file]))
     .flatMap(({ units, file = "" }) =>
       units.map((unit) => ({
         compare: [isThere(key), unchanged(keys.unit(unit), 0)],
@@ -35,8 +36,8 @@ export function newServiceWrites(
 }
 
 /** Tells whether a container or pod mounts a volume or a path of its machine. */
-function mountsData(unit: string, content: string): boolean {
-  const { model } = parseUnit(unit, content);
+function mountsData(definition: UnitDefinition | undefined): boolean {
+  const model = definition && factsOf(definition).model;
   const { volumes = [], binds = [] } = model?.pod ?? model?.container ?? {};
   return volumes.length > 0 || binds.length > 0;
 }

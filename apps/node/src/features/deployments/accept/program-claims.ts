@@ -1,10 +1,10 @@
-import { splitPins } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { resourcesOf } from "../../../state/data/claims.js";
 import type { Operation } from "../../../state/data/overlap.js";
 import { volumesOf } from "../../../state/placement/ties.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { templateOf } from "../plan/names.js";
 import type { DataJob, Program } from "../plan/program.js";
@@ -61,8 +61,8 @@ function claimOnOwnProject(
   removedVolumes: readonly string[],
 ): Claims["operations"][number] {
   const deployed = units.flatMap(({ model }) => model ?? []);
-  const incoming = Object.entries(files)
-    .flatMap(([name, content]) => parseUnit(name, content).model ?? [])
+  const incoming = Object.values(files)
+    .flatMap((definition) => factsOf(definition).model ?? [])
     .flatMap(withContainers);
   const models = [...deployed, ...incoming];
   const templates = models.map(({ name }) => templateOf(name.name));
@@ -96,9 +96,9 @@ function capturedVolumes({ parts }: DataJob): string[] {
   return parts.filter(({ id }) => id !== undefined).map(({ name }) => name);
 }
 
-/** Returns the images, secrets and config files that a unit file pins. */
-function pinnedResources(content: string): string[] {
-  return Object.entries(splitPins(content).pins).flatMap(([key, value]) => {
+/** Returns the images, secrets and config files that a definition pins. */
+function pinnedResources({ pins }: UnitDefinition): string[] {
+  return Object.entries(pins).flatMap(([key, value]) => {
     if (key.startsWith("image:")) return `image:${value}`;
     return key.startsWith("secret:") || key.startsWith("config:") ? [key, `${key}/${value}`] : [];
   });

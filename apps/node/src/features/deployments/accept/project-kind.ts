@@ -1,15 +1,15 @@
 /** A project is either a folder's or a Compose file's. If it had both, each would remove the other's units. */
-import type { UpRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
-import type { Submission } from "../plan/request.js";
+import { factsOf } from "../../../state/units/definitions.js";
+import type { UnattendedUp } from "../plan/request.js";
+import type { ReadRequest } from "../plan/submitted.js";
 import type { Parts } from "./parts.js";
 
-type Files = Pick<UpRequest, "services">;
+type Files = Pick<UnattendedUp, "services">;
 
 /** Tells whether a request deploys the units of a folder. */
 export function isOfFolder({ services: [first] }: Files): boolean {
-  return first !== undefined && parseUnit(first.unit, first.content).folder !== undefined;
+  return first !== undefined && factsOf(first.definition).folder !== undefined;
 }
 
 /** Throws NodeError if the project is of another kind. A Compose file may take the name of a destroyed folder. */
@@ -32,7 +32,7 @@ export function refuseOtherKind(
 /** Throws NodeError if a command that may be meant for a Compose project would stop or remove a folder's units. */
 export function refuseComposeCommand(
   project: string,
-  request: Submission["request"],
+  request: ReadRequest,
   { reader }: Pick<Parts, "reader">,
 ): void {
   const hasComposeFile = "scope" in request && request.scope?.active !== undefined;

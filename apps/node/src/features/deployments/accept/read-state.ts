@@ -1,4 +1,5 @@
 import { lostMachineOf } from "../../../state/placement/departures.js";
+import { definitionOfUnit } from "../../../state/units/definitions.js";
 import { type CopyRecord, declarationOf, settingsOf } from "../../projects/index.js";
 import { dataIdOf } from "../../volumes/index.js";
 import { readInPlaceFacts } from "../plan/in-place.js";
@@ -44,7 +45,8 @@ export async function readState(
     settings: () => settingsOf(declarationOf(project, parts).applied).services,
     incomingFile(unit) {
       const { phase, hash = "", contents } = view.rollouts.get(unit)?.value ?? {};
-      return phase === "running" || phase === "paused" ? contents?.[hash] : undefined;
+      const content = phase === "running" || phase === "paused" ? contents?.[hash] : undefined;
+      return content === undefined ? undefined : definitionOfUnit(unit, { content }, parts.models);
     },
   };
 }

@@ -1,4 +1,5 @@
 import { RECORD_BYTES_MAX } from "@flotilla/internal";
+import { renderDefinition } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import type { UnitGroup } from "../../projects/index.js";
 
@@ -7,7 +8,7 @@ const UNITS_BYTES_MAX = RECORD_BYTES_MAX - 64 * 1024;
 /** The field names and punctuation around a file in a revision, and around the name of a unit. */
 const OVERHEAD_BYTES = { file: 128, unit: 16 };
 
-type Group = Pick<UnitGroup, "name" | "content" | "units">;
+type Group = Pick<UnitGroup, "name" | "definition" | "units">;
 
 /**
  * Throws NodeError if a revision with the `wanted` groups could not be stored, so that no rollback
@@ -28,7 +29,8 @@ export function refuseLargeRevision(
 
 function sizeOf(groups: readonly Group[]): number {
   let bytes = 0;
-  for (const { name, content, units } of groups) {
+  for (const { name, definition, units } of groups) {
+    const content = renderDefinition(definition);
     bytes += Buffer.byteLength(JSON.stringify(content)) + name.length + OVERHEAD_BYTES.file;
     for (const unit of Object.keys(units)) {
       if (!unit.includes("@.")) bytes += unit.length + OVERHEAD_BYTES.unit;

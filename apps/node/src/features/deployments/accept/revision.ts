@@ -1,5 +1,6 @@
 /** Turns an admitted `up` or rollback into the revision that it asks for. */
-import { parseUnit } from "../../../state/units/unit-models.js";
+
+import { factsOf } from "../../../state/units/definitions.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import {
   isAutoscaled,
@@ -8,7 +9,7 @@ import {
   type Statement,
   type UnitGroup,
 } from "../../projects/index.js";
-import type { Program, Step } from "../plan/program.js";
+import { type Program, requireFile, type Step } from "../plan/program.js";
 import type { Admitted } from "./handlers/handler.js";
 
 type Files = Pick<Program, "tasks" | "files">;
@@ -54,15 +55,15 @@ export function groupsAfter(
   const unitsWith = (unit: string) => groups.get(groupOf.get(unit) ?? "")?.units ?? {};
 
   function define(name: string): void {
-    const content = files[name] ?? "";
-    const service = parseUnit(name, content).compose?.service ?? "";
+    const definition = requireFile(files, name);
+    const service = factsOf(definition).compose?.service ?? "";
     const units = groups.get(name)?.units ?? {};
     groups.set(name, {
       name,
       service,
-      content,
+      definition,
       units,
-      isAutoscaled: isAutoscaled(name, content, view),
+      isAutoscaled: isAutoscaled(definition, view),
     });
   }
 

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { DeploymentPlan, ServicePlan, SourceFile, UpRequest, Warning } from "@flotilla/client";
+import type { DeploymentPlan, ServicePlan, SourceFile, Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
@@ -97,7 +97,7 @@ function changesDefinition({ action, changed, inPlace }: ServicePlan): boolean {
 
 /** Tells whether a request leaves out a deployed service, or keeps containers that may differ. */
 function mayOmitEdits(
-  request: UpRequest,
+  request: UnattendedUp,
   plan: DeploymentPlan,
   deployed: ReadonlySet<string>,
 ): boolean {

@@ -40,8 +40,8 @@ export function usesStaged(
   { staged }: DeploymentRecord,
 ): boolean {
   if (staged === undefined) return false;
-  const content = files[writtenFile(step) ?? ""] ?? "";
-  const pinned = tagsIn([content]);
+  const definition = files[writtenFile(step) ?? ""];
+  const pinned = tagsIn(definition ? [definition] : []);
   return Object.entries(staged).some(([tag, { digest }]) => pinned[tag] === digest);
 }
 

@@ -1,5 +1,4 @@
 /** Reads what an `up` or a rollback declares besides its unit files. */
-import type { WantedService } from "@flotilla/client";
 import {
   type Declaration,
   importServices,
@@ -10,7 +9,7 @@ import {
   type StoredRevision,
   settingsOf,
 } from "../../projects/index.js";
-import type { UnattendedUp } from "../plan/request.js";
+import type { DefinedService, UnattendedUp } from "../plan/request.js";
 import type { Parts } from "./parts.js";
 
 type Source = Pick<Parts, "view" | "models" | "ownership">;
@@ -25,18 +24,17 @@ export function statementOfUp(
   // A derived `up` overrides some settings, for itself only.
   if (request.isDerived) return { ...nothingStated(declaration), leaving: request.remove ?? [] };
   const { services, declared = [], remove = [], retire = [], checkpointPolicy } = request;
-  const files = services.map(({ unit: name, content }) => ({ name, content }));
   const settings = services.map((service) => {
     const isKnown = isOptOutKnown(service, request, declaration);
-    return [service.unit, { ...settingsIn(service), ...(isKnown && { isOptOutKnown: true }) }];
+    return [service.unit, { ...statedSettings(service), ...(isKnown && { isOptOutKnown: true }) }];
   });
   return {
     settings: Object.fromEntries(settings),
     profiles: withProfiles(declared),
-    checkpoints: policyAfter(project, checkpointPolicy, files, declaration, source),
+    checkpoints: policyAfter(project, checkpointPolicy, services, declaration, source),
     ...(request.paths && {
       paths: request.paths,
-      inPlace: inPlaceByData(request.paths, importServices(project, files)),
+      inPlace: inPlaceByData(request.paths, importServices(project, services)),
     }),
     leaving: [...remove, ...retire, ...(request.partial ? [] : undeclared(request, declaration))],
   };
@@ -64,7 +62,7 @@ function nothingStated({ applied: { checkpoints } }: Declaration): Statement {
   return { settings: {}, profiles: [], checkpoints, leaving: [] };
 }
 
-function settingsIn(service: WantedService): ServiceSettings {
+function statedSettings(service: DefinedService): ServiceSettings {
   const { update, restartsAfter = [], onePerMachine, backups = [] } = service;
   const { onDemand, onDemandMembers = [] } = service;
   return {
@@ -79,7 +77,7 @@ function settingsIn(service: WantedService): ServiceSettings {
 
 /** Every client that sends a source also writes opt-outs. A file that is kept does not get one. */
 function isOptOutKnown(
-  { unit, recreate }: WantedService,
+  { unit, recreate }: DefinedService,
   request: UnattendedUp,
   { applied }: Declaration,
 ): boolean {

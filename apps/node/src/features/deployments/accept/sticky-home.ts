@@ -4,8 +4,9 @@ import { isSticky } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
 import { stickyRecord } from "../../volumes/index.js";
+import { readSubmitted } from "../plan/submitted.js";
 import { homeOfUnit } from "../plan/volume-homes.js";
-import { readFile } from "../plan/wanted.js";
+import { checkDefinition } from "../plan/wanted.js";
 import type { Parts } from "./parts.js";
 
 /**
@@ -14,13 +15,14 @@ import type { Parts } from "./parts.js";
  */
 export async function chooseStickyHome(
   project: string,
-  { unit, content }: PostPin,
+  submitted: PostPin,
   parts: Pick<Parts, "view" | "models" | "store" | "keys" | "ownership">,
 ): Promise<PinnedService> {
   const { view, store, keys, ownership } = parts;
   await view.refresh();
-  const { model, service } = readFile(unit, content, { project });
-  const name = unit.replace("@.", "@1.");
+  const definition = readSubmitted(submitted);
+  const { model, service } = checkDefinition(definition, { project });
+  const name = definition.name.replace("@.", "@1.");
 
   const refusal = (cause: string): NodeError =>
     new NodeError("project-conflict", `cannot choose a machine for ${service}: ${cause}`);
@@ -28,7 +30,7 @@ export async function chooseStickyHome(
   if ((ownership.ownerOf("unit", name) ?? project) !== project) {
     throw refusal(`the unit ${name} belongs to another project`);
   }
-  const machine = homeOfUnit({ name, content }, parts);
+  const machine = homeOfUnit({ name, definition }, parts);
   if (machine === undefined) throw refusal("no machine meets its constraints");
 
   // Store the choice, unless the replica exists or has a machine already.

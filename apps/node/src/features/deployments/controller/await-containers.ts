@@ -17,8 +17,8 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   const { until, units, pods = [], mayVanish } = step;
   if (until === "gone" || until === "stopped") return awaitStop(step, run);
 
-  // The leader derives the units of containers from their pod, so they may be missing or outdated.
-  const behind = pods.find((pod) => containerChanges(pod, view, models).length > 0);
+  // Containers that did not fit into their pod's transaction are written a moment later.
+  const behind = pods.find((pod) => containerChanges(pod, run).length > 0);
   if (behind !== undefined) return inTime(run, `the containers of ${behind}`, {});
 
   // Any failure ends the step. Otherwise note the first unit that is not ready, and the earliest

@@ -1,8 +1,8 @@
 import { isOneOf } from "@flotilla/internal";
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import { unmetConditions } from "../../../state/ordering/start-conditions.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { templateOf } from "../plan/names.js";
 import { inTime } from "./await-containers.js";
 import { dependencyFailure, describeCondition } from "./dependencies.js";
@@ -17,7 +17,7 @@ export function awaitDependencies(run: StepRun): Outcome | undefined {
   const { unit = "", action, service } = task;
   if (!isOneOf(action, ["update", "replace"]) || files[unit] === undefined) return undefined;
 
-  const { model } = parseUnit(unit, files[unit]);
+  const { model } = factsOf(files[unit], unit);
   const unmet = unmetOutside(model, run);
   const [first] = unmet;
   if (first === undefined) return undefined;
@@ -39,9 +39,9 @@ export function awaitDependencies(run: StepRun): Outcome | undefined {
  * Returns a unit's unmet start conditions, except those between the containers of its pod, which
  * are replaced together.
  */
-function unmetOutside(model: UnitModel | undefined, { view, models }: StepRun): StartCondition[] {
+function unmetOutside(model: UnitModel | undefined, { view }: StepRun): StartCondition[] {
   const parts = model ? withContainers(model) : [];
   return parts
-    .flatMap((part) => unmetConditions(part, view, models))
+    .flatMap((part) => unmetConditions(part, view))
     .filter(({ unit }) => !parts.some(({ name }) => name.name === unit));
 }

@@ -1,6 +1,6 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { isBeingReplaced } from "../../../state/rollouts/replacements.js";
-import { unitHash } from "../../../state/writes/registry.js";
+import { hashOf } from "../../../state/units/definitions.js";
 import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
 import { isMoving } from "../plan/rollout-phase.js";
@@ -24,7 +24,8 @@ export function awaitRollout(
   const { view, files, project, task } = run;
   const { service } = task;
   const rollout = view.rollouts.get(unit)?.value;
-  const isOwn = rollout?.hash === unitHash(files[unit] ?? "");
+  const own = files[unit];
+  const isOwn = own !== undefined && rollout?.hash === hashOf(own);
   if (rollout === undefined || (!isOwn && !undo)) {
     const message = `cannot update ${service}: another client has changed ${unit}`;
     const hint = `flotilla compose -p ${project} ps shows the result`;

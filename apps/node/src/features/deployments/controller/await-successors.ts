@@ -2,8 +2,8 @@
 
 import { servingMachinesOf } from "../../../engine/successors/requests.js";
 import type { NextRun } from "../../../engine/successors/successors.js";
+import { fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
-import { unitHash } from "../../../state/writes/registry.js";
 import { fileFor } from "../plan/names.js";
 import type { Task } from "../plan/program.js";
 import { inWords, KEPT_RUNNING } from "./await-rollout.js";
@@ -18,9 +18,9 @@ const UPDATE_PREPARATION_MS = 240_000;
  */
 export function awaitNextFiles(units: readonly string[], run: StepRun): Outcome | undefined {
   const runs = units.flatMap((unit) => {
-    const content = fileFor(run.files, unit);
-    if (content === undefined) return [];
-    return { unit, file: { content, hash: unitHash(content) }, from: servingMachinesOf(unit, run) };
+    const definition = fileFor(run.files, unit);
+    if (definition === undefined) return [];
+    return { unit, file: fileOf(definition), from: servingMachinesOf(unit, run) };
   });
   return awaitPrepared(runs, [], UPDATE_PREPARATION_MS, run);
 }
@@ -50,9 +50,9 @@ export function awaitNewUnits(
     .flatMap(({ steps }) => steps)
     .flatMap((step): NextRun[] => {
       if (step.type !== "put" || step.desired !== "launched") return [];
-      const content = files[step.file ?? ""];
-      if (content === undefined) return [];
-      const file = { content, hash: unitHash(content) };
+      const definition = files[step.file ?? ""];
+      if (definition === undefined) return [];
+      const file = fileOf(definition);
       return step.units.map((unit) => ({ unit, file, from, machine: step.machines?.[unit] }));
     });
   return awaitPrepared(runs, destroyed, task.deadlineMs, run);

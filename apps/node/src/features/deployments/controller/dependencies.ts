@@ -18,13 +18,13 @@ const GOALS = { started: "start", healthy: "be healthy", completed: "complete" }
 /** Returns the failure of a container whose first start waits for a condition that cannot be met. */
 export function blockedStart(unit: ProjectUnit, run: StepRun): DeploymentFailure | undefined {
   const { name, model, service, containers } = unit;
-  const { view, models } = run;
+  const { view } = run;
   const isWaiting = containers.some(({ state }) => state !== undefined && !state.launched);
   if (!isWaiting || unit.desired !== "launched") return undefined;
   if (waitOf(recordedRunOf(view, name)) !== "conditions") return undefined;
 
-  const unmet = model ? unmetConditions(model, view, models) : [];
-  const hopeless = unmet.filter((condition) => isHopeless(condition, view, models));
+  const unmet = model ? unmetConditions(model, view) : [];
+  const hopeless = unmet.filter((condition) => isHopeless(condition, view));
   return dependencyFailure(hopeless, `cannot start ${service}`, run);
 }
 
@@ -34,7 +34,7 @@ export function dependencyFailure(
   operation: string,
   run: StepRun,
 ): DeploymentFailure | undefined {
-  const { view, models, reader, project, memory, nowMs } = run;
+  const { view, reader, project, memory, nowMs } = run;
   for (const condition of unmet) {
     const service = serviceOf(condition, run);
     const launched = namesOf(condition.unit, view)
@@ -46,7 +46,7 @@ export function dependencyFailure(
       hint,
     });
 
-    if (isHopeless(condition, view, models)) {
+    if (isHopeless(condition, view)) {
       const up = `in the project's directory, run flotilla compose -p ${project} up ${service} first`;
       if (launched.some((unit) => hasStatus(unit, "failed"))) {
         const rollback = `if a release has broken it, flotilla compose -p ${project} rollback --dry-run shows the way back`;

@@ -114,10 +114,10 @@ function lacksOnlyPorts(unit: string, { planner }: Source): boolean {
 function waitsFor(
   { model, containers }: ProjectUnit,
   other: ProjectUnit,
-  { view, models }: Source,
+  { view }: Source,
 ): boolean {
   return containers.every(({ machine = "" }) =>
-    holdingConditions(model, machine, view, models).some(
+    holdingConditions(model, machine, view).some(
       ({ unit, optional }) => !optional && unit === templateOf(other.name),
     ),
   );

@@ -10,7 +10,6 @@ import { portClaimsOf } from "../../../state/units/port-claims.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
-import { containerChanges } from "../../pods/index.js";
 import { templateOf } from "../plan/names.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import type { DeploymentControllerOptions } from "./options.js";
@@ -50,16 +49,14 @@ export class IdlePodController implements Controller {
 
   /** Returns the desired state that a pod must get, or undefined if it keeps its own. */
   #nextState(pod: string): Desired | undefined {
-    const { view, models } = this.#options;
+    const { view } = this.#options;
     const { state, request } = view.desired.get(pod)?.value ?? {};
     const isIdle = this.#containersOf(pod).every((container) => this.#isAtRest(container));
     const stops = state === "launched" && isIdle && this.#mayStop(pod);
     const starts = state === "loaded" && request === OWN_REQUEST && !isIdle;
     if (!stops && !starts) return undefined;
 
-    // The containers may have yet to follow the pod's last request or file.
-    if (unreadableOfUnit(view, pod) || containerChanges(pod, view, models).length > 0)
-      return undefined;
+    if (unreadableOfUnit(view, pod)) return undefined;
     return stops ? "loaded" : "launched";
   }
 

@@ -1,15 +1,17 @@
 /** The steps of a change in place: see plan/in-place.ts. */
+
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { inPlaceRollout } from "../../../state/rollouts/in-place-rollout.js";
+import { fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
-import { unitHash } from "../../../state/units/unit-hash.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { nested } from "../../../state/writes/guarded-writes.js";
 import { isThere, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { containerChanges } from "../../pods/index.js";
 import { hasProtectedRoute } from "../plan/in-place.js";
+import { requireFile } from "../plan/program.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -29,8 +31,8 @@ export function reconfigure(
   run: StepRun,
 ): Outcome {
   const { keys, view, files } = run;
-  const content = files[unit] ?? "";
-  const file = { content, hash: unitHash(content) };
+  const file = fileOf(requireFile(files, unit));
+  const { content } = file;
 
   const rollout = view.rollouts.get(unit);
   if (isMoving(rollout?.value)) return superseded("another update of it has begun", run);
@@ -58,7 +60,7 @@ export function reconfigure(
 /** Waits until the containers of pods have their new files too, and the proxies serve the new routes. */
 export function awaitReconfigured(unit: string, run: StepRun): Outcome {
   const { view, models, effects, memory, nowMs } = run;
-  const pending = withInstances(unit, view).flatMap((pod) => containerChanges(pod, view, models));
+  const pending = withInstances(unit, view).flatMap((pod) => containerChanges(pod, run));
   if (pending.length > 0) return inTime(run, `the containers of ${run.task.service}`, {});
 
   const file = view.units.get(unit)?.value;

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from "node:util";
 import { withInputs } from "../../../state/runs/job-inputs.js";
 import { recordedRunOf } from "../../../state/runs/run-record.js";
 import { updateRun } from "../../../state/runs/write-run.js";
-import { isBehindPod } from "../../../state/units/pods.js";
 import { dataIdOf } from "../../volumes/index.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -23,7 +22,7 @@ export function recordInputs(
   const volumes = Object.fromEntries(inputs.volumes.map((name) => [name, dataIdOf(view, name)]));
   const writes = units.flatMap((job) => {
     const run = recordedRunOf(view, job);
-    if (run === undefined || isBehindPod(job, view)) return [];
+    if (run === undefined) return [];
 
     const needsVolumes = run.outcome?.as === "job" && run.inputs?.volumes === undefined;
     const next = withInputs(run, { ...(files && { files }), ...(needsVolumes && { volumes }) });

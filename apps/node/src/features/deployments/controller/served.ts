@@ -1,6 +1,6 @@
 import { isOneOf } from "@flotilla/internal";
 import { isServing } from "../../../state/readiness.js";
-import { unitHash } from "../../../state/writes/registry.js";
+import { hashOf } from "../../../state/units/definitions.js";
 import { isJob } from "../plan/is-job.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
@@ -9,7 +9,7 @@ import type { ProjectUnit } from "../plan/project-reader.js";
 export function servingServices(units: readonly ProjectUnit[], { files }: Program): Set<string> {
   const hasNewFile = ({ group, containers }: ProjectUnit): boolean => {
     const file = files[group];
-    return file !== undefined && containers.some(({ state }) => state?.hash === unitHash(file));
+    return file !== undefined && containers.some(({ state }) => state?.hash === hashOf(file));
   };
 
   const serves = (unit: ProjectUnit): boolean => {

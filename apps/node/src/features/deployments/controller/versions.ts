@@ -1,8 +1,7 @@
 import type { ServiceVersion } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import { parseUnit } from "../../../state/units/unit-models.js";
-import { unitHash } from "../../../state/writes/registry.js";
+import type { UnitDefinition } from "@flotilla/units/internal";
+import { factsOf, hashOf } from "../../../state/units/definitions.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import { deploysNewVersion } from "../plan/service-change.js";
@@ -20,12 +19,13 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
   for (const unit of units.filter(({ role }) => role === "container")) {
     // The file that a deployment writes is that of the pod.
     const deployed = byName.get(unit.pod ?? unit.name) ?? unit;
-    // A service that was to change its shape has no new file for its old units.
-    const file = changed.has(deployed.service) ? (program.files[deployed.group] ?? "") : undefined;
+    const isChanged = changed.has(deployed.service);
 
     for (const container of unit.containers) {
-      const { version, content } = versionOn(container, deployed, file);
-      const entry = { service: unit.service, version, ...imageOf(unit, content) };
+      const { version, definition } = isChanged
+        ? versionOn(container, deployed, program.files[deployed.group])
+        : { version: "unchanged" as const, definition: deployed.definition };
+      const entry = { service: unit.service, version, ...imageOf(unit, definition) };
       const key = JSON.stringify([entry, container.status]);
       const containers = (versions.get(key)?.containers ?? 0) + 1;
       versions.set(key, { ...entry, status: container.status, containers });
@@ -40,19 +40,22 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
  */
 function versionOn(
   { state }: Container,
-  { global, hash, content }: ProjectUnit,
-  file: string | undefined,
-): Pick<ServiceVersion, "version"> & { readonly content: string } {
-  if (file === undefined) return { version: "unchanged", content };
-  const isNew = ((global && state?.hash) || hash) === unitHash(file);
-  return isNew ? { version: "new", content: file } : { version: "previous", content };
+  { global, hash, definition }: ProjectUnit,
+  file: UnitDefinition | undefined,
+): Pick<ServiceVersion, "version"> & { readonly definition: UnitDefinition } {
+  // A service that was to change its shape has no new file for its old units.
+  const isNew = file !== undefined && ((global && state?.hash) || hash) === hashOf(file);
+  return isNew ? { version: "new", definition: file } : { version: "previous", definition };
 }
 
 /** Returns a container's image, and the digest that `file` pins for it. */
-function imageOf(unit: ProjectUnit, file: string): Pick<ServiceVersion, "image" | "digest"> {
-  const written = unit.global ? parseUnit(unit.name, file).model : undefined;
+function imageOf(
+  unit: ProjectUnit,
+  file: UnitDefinition,
+): Pick<ServiceVersion, "image" | "digest"> {
+  const written = unit.global ? factsOf(file, unit.name).model : undefined;
   const image = (written?.container ?? unit.model?.container)?.image ?? "";
   const reference = tryParseReference(image);
-  const digest = reference && splitPins(file).pins[`image:${formatReference(reference)}`];
+  const digest = reference && file.pins[`image:${formatReference(reference)}`];
   return { image, ...(digest && { digest }) };
 }

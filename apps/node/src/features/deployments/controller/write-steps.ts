@@ -1,13 +1,15 @@
+import { isDeepStrictEqual } from "node:util";
 import { isOneOf } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { parseUnitName } from "@flotilla/units";
-import { withoutManagedKeys } from "@flotilla/units/internal";
+import { isSameContainer, renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
 import { STABLE_MS } from "../../../state/readiness.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { newRollout } from "../../../state/rollouts/new-rollout.js";
 import { newRollback } from "../../../state/rollouts/rollback.js";
+import { definitionOfUnit, fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { checkPodChange } from "../../../state/units/pods.js";
 import { isFromFolder } from "../../../state/units/unit-models.js";
@@ -21,10 +23,12 @@ import {
   unitHash,
 } from "../../../state/writes/registry.js";
 import { dropWrites } from "../../data/index.js";
+import { imagesIn } from "../../images/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
 import { homeToContainers } from "../../volumes/index.js";
 import type { WriteStep } from "../plan/program.js";
+import { requireFile } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
@@ -147,11 +151,12 @@ function beginRollout(
   run: StepRun,
 ): Outcome {
   const { keys, view, files } = run;
-  const content = files[unit] ?? "";
+  const definition = requireFile(files, unit);
+  const content = renderDefinition(definition);
   const last = view.rollouts.get(unit);
   refuseUnreadable(unreadableOfUnit(view, unit));
 
-  const back = undo && last ? revertTo(unit, last.value, content, run) : undefined;
+  const back = undo && last ? revertTo(unit, last.value, definition, run) : undefined;
   if (back === undefined && isMoving(last?.value)) return awaitEarlierUpdate(run);
   checkPodChange(unit, content, view);
   const record =
@@ -179,13 +184,13 @@ function withRevertFiles(
 }
 
 /**
- * Returns the record that reverts an active rollout, if that restores the version of `content`.
+ * Returns the record that reverts an active rollout, if that restores the version of `wanted`.
  * This is the usual rollback of an update that hangs.
  */
 function revertTo(
   unit: string,
   last: RolloutRecord,
-  content: string,
+  wanted: UnitDefinition,
   { view }: StepRun,
 ): RolloutRecord | undefined {
   const previous = last.contents[last.previous ?? last.before[unit] ?? ""];
@@ -195,13 +200,13 @@ function revertTo(
 
   const back = newRollback(unit, last, view);
   const restoredHash = back.before[unit] ?? "";
-  const restored = back.contents[restoredHash] ?? "";
-  if (versionOf(restored) === versionOf(content)) return back;
+  const restored = definitionOfUnit(unit, { content: back.contents[restoredHash] ?? "" });
+  if (versionOf(restored) === versionOf(wanted)) return back;
 
   // The rollback may keep a protection that the update has added, so its own file is restored.
-  const isSameContainer =
-    versionOf(withoutManagedKeys(restored)) === versionOf(withoutManagedKeys(content));
-  if (!isSameContainer || unitHash(content) === last.hash) return undefined;
+  const hasSameImages = isDeepStrictEqual(imagesIn(restored.pins), imagesIn(wanted.pins));
+  const { content, hash } = fileOf(wanted);
+  if (!hasSameImages || !isSameContainer(restored, wanted) || hash === last.hash) return undefined;
   return withRevertFiles(back, { [restoredHash]: content });
 }
 

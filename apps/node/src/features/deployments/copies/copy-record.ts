@@ -1,9 +1,9 @@
 import type { CopyRequest } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { mayBeUnitOf } from "../../../state/units/project-of-file.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { hostsOverlap } from "../../ingress/index.js";
 import {
   type CopyRecord,
@@ -84,11 +84,11 @@ export async function recordFor(
   const revisions = exists ? await options.revisions.known(from) : [];
   const stored = revisions.flatMap(({ groups }) => groups);
   const withheld = addressesOf(
-    stored.flatMap(({ name, content }) => parseUnit(name, content).model ?? []),
+    stored.flatMap(({ definition }) => factsOf(definition).model ?? []),
     known?.withheld ?? options.ownership.copy(from)?.withheld,
   );
 
-  const wanted = services.flatMap(({ unit, content }) => parseUnit(unit, content).model ?? []);
+  const wanted = services.flatMap(({ definition }) => factsOf(definition).model ?? []);
   const { expiresAt: _expiry, checkpointOf: _revision, ...kept } = known ?? {};
   // The source may itself be a copy.
   const sourceCopy = options.ownership.copy(from);

@@ -1,6 +1,6 @@
 import { attachmentOf } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { deployedGroups, type UnitGroup } from "../../projects/index.js";
 import type { Target } from "../plan/plan-up.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
@@ -35,8 +35,8 @@ export function withoutEgress(
   );
 }
 
-function hasEgress({ name, content }: UnitGroup): boolean {
-  const { model } = parseUnit(name, content);
+function hasEgress({ definition }: UnitGroup): boolean {
+  const { model } = factsOf(definition);
   const { networks = [] } = (model && attachmentOf(model)) ?? {};
   return networks.some(({ internal }) => !internal);
 }

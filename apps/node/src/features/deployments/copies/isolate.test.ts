@@ -1,10 +1,10 @@
 import { withPins } from "@flotilla/client/internal";
 import { elapses, parseCalendar, parseUnitFile } from "@flotilla/units";
-import { withPodContainers } from "@flotilla/units/internal";
+import { readDefinition, renderDefinition, withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { isolate } from "./isolate.js";
-import type { CopyRules } from "./line-edits.js";
+import type { CopyRules } from "./setting-rules.js";
 
 const RULES: CopyRules = {
   project: "try",
@@ -20,12 +20,15 @@ const RULES: CopyRules = {
 const WEB = "try-web@.service";
 const HEAD = "[Container]\nImage=localhost/base\nNetwork=try_default:internal=true\n";
 
+const isolated = (unit: string, text: string, rules: CopyRules): string =>
+  renderDefinition(isolate(readDefinition(unit, text), rules));
+
 /** Returns what becomes of some lines, and checks that the result is valid and final. */
 function edited(section: string, line: string, rules = RULES): string {
   const start = `${HEAD}[${section}]\n`;
-  const result = isolate(WEB, `${start}${line}\n`, rules);
+  const result = isolated(WEB, `${start}${line}\n`, rules);
   expect(parseUnit(WEB, result).model, result).toBeDefined();
-  expect(isolate(WEB, result, rules)).toBe(result);
+  expect(isolated(WEB, result, rules)).toBe(result);
   return result.slice(start.length).trim();
 }
 
@@ -56,7 +59,7 @@ describe("the files of a copy", () => {
     ["Volume=media:/data:rw,nocopy", "Volume=media:/data:ro,nocopy"],
     ["Volume=/srv/shop:/data", "Volume=/srv/shop:/data:ro"],
     ["Volume=%C/flotilla-compose/%n/0/content:/a", "Volume=%C/flotilla-compose/%n/0/content:/a"],
-    ["Mount=type=bind,src=/srv,dst=/data", "Mount=type=bind,src=/srv,dst=/data,ro"],
+    ["Mount=type=bind,src=/srv,dst=/data", "Mount=type=bind,source=/srv,destination=/data,ro"],
     [
       'Mount="type=bind,source=/a b,destination=/c"',
       'Mount="type=bind,source=/a b,destination=/c,ro"',
@@ -88,7 +91,7 @@ describe("the files of a copy", () => {
   it("have no automatic updates, and keep their pins", () => {
     const pins = { "image:localhost/base:latest": "sha256:1" };
     const file = withPins(`${HEAD}[X-Compose]\nAutoUpdate=daily\n`, pins);
-    expect(isolate(WEB, file, RULES)).toBe(withPins(`${HEAD}[X-Compose]\n`, pins));
+    expect(isolated(WEB, file, RULES)).toBe(withPins(`${HEAD}[X-Compose]\n`, pins));
   });
 
   it("keep their own networks if egress is allowed", () => {
@@ -97,7 +100,7 @@ describe("the files of a copy", () => {
   });
 
   it("leave the shared network, also after a reset", () => {
-    const { model } = parseUnit(WEB, isolate(WEB, `${HEAD}Network=\n`, RULES));
+    const { model } = parseUnit(WEB, isolated(WEB, `${HEAD}Network=\n`, RULES));
     expect(model.container.networks).toEqual([
       { name: "try_default", aliases: [], internal: true },
     ]);
@@ -106,8 +109,8 @@ describe("the files of a copy", () => {
   it("have timers that never elapse", () => {
     const timer =
       "[Timer]\nOnCalendar=daily\nOnActiveSec=1\nPersistent=true\nUnit=try-job@1.service\n";
-    const result = isolate("try-job.timer", timer, RULES);
-    expect(isolate("try-job.timer", result, RULES)).toBe(result);
+    const result = isolated("try-job.timer", timer, RULES);
+    expect(isolated("try-job.timer", result, RULES)).toBe(result);
     const file = parseUnitFile(result);
     expect(file.assignments.map(({ key }) => key)).toEqual(["OnCalendar", "Unit"]);
     const [calendar] = file.values("Timer", "OnCalendar");
@@ -120,7 +123,7 @@ describe("the files of a copy", () => {
       { file: "try-web@.container", content },
     ]);
     const unit = "try-web-pod@.service";
-    const { model } = parseUnit(unit, isolate(unit, pod, RULES));
+    const { model } = parseUnit(unit, isolated(unit, pod, RULES));
     expect(model.pod).toMatchObject({
       networks: [{ name: "try_proxy", internal: true }],
       publishedPorts: [],
@@ -134,8 +137,9 @@ describe("the files of a copy", () => {
     ["[Pod]\nVolume=/var/run/docker.sock:/s:ro\n", "mounts /var/run/docker.sock"],
     [`${HEAD}[X-Compose]\nDockerApi=host\n`, "uses the machine's Docker"],
     [`${HEAD}Mount=type=bind,src=/a,dst=/a type=bind,src=/b,dst=/b\n`, "several mounts"],
+    [`${HEAD}Environment=DATA=/run\nVolume=\${DATA}:/a\n`, "a variable"],
     ["[Service]\nExecStart=/bin/true\n", "is not a container"],
   ])("refuse %j", (content, cause) => {
-    expect(() => isolate(WEB, content, RULES)).toThrow(cause);
+    expect(() => isolated(WEB, content, RULES)).toThrow(cause);
   });
 });

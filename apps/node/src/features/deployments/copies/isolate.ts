@@ -1,106 +1,86 @@
-import { splitPins, withPins } from "@flotilla/client/internal";
 import {
-  type AssignmentNode,
-  loadUnit,
-  parseUnitFile,
-  type UnitFile,
-  type UnitModel,
-} from "@flotilla/units";
-import { attachmentOf, containerHostName } from "@flotilla/units/internal";
+  appendSection,
+  attachmentOf,
+  containerHostName,
+  mapSettings,
+  type Setting,
+  type UnitDefinition,
+  valuesIn,
+} from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
-import { type CopyRules, EDITS, type Line, type Note } from "./line-edits.js";
+import { factsOf } from "../../../state/units/definitions.js";
+import { type CopyRules, type Isolation, isolateSetting } from "./setting-rules.js";
 
 /** The only time of a copy's timers. A timer needs one, and this one has passed. */
-const NEVER = "2000-01-01 00:00:00 UTC";
+const NEVER: Setting = { type: "other", key: "OnCalendar", value: "2000-01-01 00:00:00 UTC" };
 
 const HOST_NAME_MAX = 63;
 
 /**
- * Returns a unit file that cannot act as the copy's source. A file that it has returned comes back
+ * Returns a definition that cannot act as the copy's source. One that it has returned comes back
  * unchanged. Throws NodeError `not-allowed` if the unit cannot be made harmless.
  */
 export function isolate(
-  unit: string,
-  content: string,
+  definition: UnitDefinition,
   rules: CopyRules,
-  note: (...note: Note) => void = () => undefined,
-): string {
+  note: Isolation["note"] = () => undefined,
+): UnitDefinition {
   const refuse = (cause: string, hint: string): never => {
-    const message = `cannot run ${unit} in a copy of ${rules.from}: ${cause}`;
+    const message = `cannot run ${definition.name} in a copy of ${rules.from}: ${cause}`;
     throw new NodeError("not-allowed", message, { hint });
   };
+  const copy = { rules, note, refuse };
 
-  const { source, pins } = splitPins(content);
-  const file = parseUnitFile(source);
-  const parts = file.nodes.map((node) => {
-    const text = source.slice(node.start, node.end);
-    if (node.kind === "section" && node.name === "Timer") {
-      note("omit", `schedule ${unit}`, "a copy has none; flotilla compose run starts the job");
-      return `[Timer]\nOnCalendar=${NEVER}\n`;
-    }
-    if (node.kind !== "assignment") return text;
-
-    // The sections of a pod's containers have a prefix.
-    const section = node.section.replace(/^X-Pod:/, "");
-    const [, edit] = EDITS.find(([keys]) => keys.test(`${section}.${node.key}`)) ?? [];
-    if (edit === undefined || node.isEmpty) return text;
-    const model = (): UnitModel =>
-      lineModel(section, node) ??
-      refuse(`${node.key}= is not valid`, "flotilla units lint shows why");
-    const value = edit({ value: node.value, rules, model, note, refuse });
-    if (value === node.value) return text;
-    return value === undefined ? "" : `${node.key}=${value}\n`;
-  });
-
-  const result = withOwnNetwork(unit, parseUnitFile(parts.join("")), rules, refuse);
-  return withPins(withHostName(unit, result, rules), pins);
+  const isolated = mapSettings(definition, (setting, place) =>
+    isolateSetting(setting, place, copy),
+  );
+  return withHostName(withOwnNetwork(withPastTime(isolated, copy), copy), rules);
 }
 
-/**
- * Adds the copy's default network to a file without `Network=`, which would join the one that all
- * projects share.
- */
-function withOwnNetwork(
-  unit: string,
-  file: UnitFile,
-  rules: CopyRules,
-  refuse: Line["refuse"],
-): string {
-  const model = loadUnit(unit, file).unit;
-  // An invalid file is refused later, with its diagnostics.
-  if (model === undefined || model.timer) return file.text;
+/** Gives a timer that has lost its schedule the time that it needs to be valid. */
+function withPastTime(definition: UnitDefinition, { note }: Isolation): UnitDefinition {
+  if (!definition.sections.some(({ section }) => section === "Timer")) return definition;
+
+  const explanation = "a copy has none; flotilla compose run starts the job";
+  note("omit", `schedule ${definition.name}`, explanation);
+  const sections = definition.sections.map((own) =>
+    own.section === "Timer" ? { ...own, entries: [{ setting: NEVER }, ...own.entries] } : own,
+  );
+  return { ...definition, sections };
+}
+
+/** Adds the copy's default network to a unit without one, which would join the one that all projects share. */
+function withOwnNetwork(definition: UnitDefinition, { rules, refuse }: Isolation): UnitDefinition {
+  const { model } = factsOf(definition);
+  // An invalid unit is refused later, with its diagnostics.
+  if (model === undefined || model.timer) return definition;
   const attachment = attachmentOf(model) ?? refuse("it is not a container", "use a container");
-  if (attachment.network !== "default" || model.container?.pod) return file.text;
-  const value = rules.networkFor("default") + (rules.allowEgress ? "" : ":internal=true");
-  return `${file.text.trimEnd()}\n\n[${model.pod ? "Pod" : "Container"}]\nNetwork=${value}\n`;
+  if (attachment.network !== "default" || model.container?.pod) return definition;
+
+  const options = rules.allowEgress ? [] : [{ name: "internal", value: "true" }];
+  const network: Setting = { type: "network", name: rules.networkFor("default"), options };
+  return appendSection(definition, model.pod ? "Pod" : "Container", network);
 }
 
 /**
  * Gives a container without a name of its own the host name that it has in the source. Programs
  * such as RabbitMQ file their data under it.
  */
-function withHostName(unit: string, text: string, { project, origin }: CopyRules): string {
-  const file = parseUnitFile(text);
-  const model = loadUnit(unit, file).unit;
-  const isService = file.values("X-Compose", "Project").includes(project);
-  if (model === undefined || !isService || !attachmentOf(model) || model.container?.pod)
-    return text;
+function withHostName(definition: UnitDefinition, { project, origin }: CopyRules): UnitDefinition {
+  const { model, composeSection } = factsOf(definition);
+  if (model === undefined || composeSection?.project !== project) return definition;
+  if (!attachmentOf(model) || model.container?.pod) return definition;
+
   const section = model.pod ? "Pod" : "Container";
   const keys = ["HostName", "ContainerName", "PodName"];
-  if (keys.some((key) => file.values(section, key).length > 0)) return text;
+  if (keys.some((key) => valuesIn(definition, section, key).length > 0)) return definition;
 
   const prefix = origin + model.name.prefix.slice(project.length);
   const name = containerHostName(model.name, {
     name: model.pod ? prefix.replace(/-pod$/, "") : prefix,
   });
   // The default is cut off at this length, with the replica's number.
-  const number = unit.includes("@") && name.length <= HOST_NAME_MAX - 2 ? "-%i" : "";
-  return `${text.trimEnd()}\n\n[${section}]\nHostName=${name}${number}\n`;
-}
-
-/** Parses one assignment, by loading a minimal unit that has it. */
-function lineModel(section: string, { key, value }: AssignmentNode): UnitModel | undefined {
-  const head = section === "Pod" ? "[Pod]" : "[Container]\nImage=none";
-  const text = `${head}\n[${section}]\n${key}=${value}\n`;
-  return loadUnit("line-pod.service", parseUnitFile(text)).unit;
+  const number = definition.name.includes("@") && name.length <= HOST_NAME_MAX - 2 ? "-%i" : "";
+  const hostName: Setting = { type: "other", key: "HostName", value: name + number };
+  return appendSection(definition, section, hostName);
 }

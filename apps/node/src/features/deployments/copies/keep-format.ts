@@ -1,19 +1,28 @@
-import { splitPins } from "@flotilla/client/internal";
-import { withoutRecreateMark } from "@flotilla/internal/compose";
-
-const FORMAT_LINES = /^Format=\d+$/gm;
+import {
+  asSubmitted,
+  mapSettings,
+  renderDefinition,
+  type Setting,
+  settingsIn,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
 
 /**
- * Returns an isolated file with the Format= of the stored one, if they differ in nothing else. The
+ * Returns an isolated definition with the format of the deployed one, if they differ in nothing else. The
  * converter cannot recognise an unchanged service in a copy, so a new format would restart it.
  */
-export function keepFormat(content: string, stored: string | undefined): string {
-  const [format] = stored?.match(FORMAT_LINES) ?? [];
-  if (stored === undefined || format === undefined) return content;
-  const kept = content.replace(FORMAT_LINES, format);
-  return settingsOf(kept) === settingsOf(stored) ? kept : content;
+export function keepFormat(
+  definition: UnitDefinition,
+  deployed: UnitDefinition | undefined,
+): UnitDefinition {
+  const format = deployed && settingsIn(deployed, "other").find(isFormat);
+  if (deployed === undefined || format === undefined) return definition;
+
+  const kept = mapSettings(definition, (setting) => (isFormat(setting) ? format : setting));
+  const isSame = renderDefinition(asSubmitted(kept)) === renderDefinition(asSubmitted(deployed));
+  return isSame ? kept : definition;
 }
 
-function settingsOf(content: string): string {
-  return withoutRecreateMark(splitPins(content).source);
+function isFormat(setting: Setting): boolean {
+  return setting.type === "other" && setting.key === "Format";
 }

@@ -1,22 +1,25 @@
 /**
  * A copy is a project that `up --from` has made from another one's data, to try a change. It must
- * not be able to act as its source, so all of its unit files pass through `isolate`.
+ * not be able to act as its source, so all of its definitions pass through `isolate`.
  */
 
 import type { CopyPlan, ProjectResources } from "@flotilla/client";
+import { renderDefinition } from "@flotilla/units/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
+import { definitionOfUnit } from "../../../state/units/definitions.js";
 import type { CopyRecord, ProjectLeftovers } from "../../projects/index.js";
 import type { Fill } from "../checkpoints/index.js";
 import { withFill } from "../checkpoints/index.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Program } from "../plan/program.js";
+import type { DefinedService } from "../plan/request.js";
 import { type CopyOptions, isEmpty, recordFor } from "./copy-record.js";
 import { withoutEgress } from "./egress.js";
 import { isolate } from "./isolate.js";
 import { keepFormat } from "./keep-format.js";
-import type { CopyRules } from "./line-edits.js";
 import { type CopySource, rulesOf } from "./rules.js";
+import type { CopyRules } from "./setting-rules.js";
 import { fillOf, refuseUsed, unfilledVolumes } from "./volumes.js";
 
 /** A request, as it applies to a project that may be a copy. */
@@ -58,13 +61,12 @@ export async function planCopy(
   const rules = rulesOf(project, record, options);
   const changes = new Map<string, readonly string[]>();
   const files: Record<string, string> = {};
-  const isolated = <T extends { unit: string; content: string }>(file: T): T => {
-    const harmless = isolate(file.unit, file.content, rules, (...note) =>
-      changes.set(note[1], note),
-    );
-    const content = keepFormat(harmless, options.view.units.get(file.unit)?.value.content);
-    files[file.unit] = content;
-    return { ...file, content };
+  const isolated = <T extends Pick<DefinedService, "unit" | "definition">>(file: T): T => {
+    const harmless = isolate(file.definition, rules, (...note) => changes.set(note[1], note));
+    const deployed = options.view.units.get(file.unit)?.value;
+    const definition = keepFormat(harmless, deployed && definitionOfUnit(file.unit, deployed));
+    files[file.unit] = renderDefinition(definition);
+    return { ...file, definition };
   };
   const rewritten = request.services.map((service) => ({
     ...isolated(service),

@@ -1,5 +1,5 @@
 import type { UnitModel } from "@flotilla/units";
-import { attachmentOf } from "@flotilla/units/internal";
+import { attachmentOf, readDefinition, renderDefinition } from "@flotilla/units/internal";
 import { COPY_PIN } from "../../../state/units/copy-pin.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { projectOfFile } from "../../../state/units/project-of-file.js";
@@ -9,7 +9,7 @@ import type { FeatureContext } from "../../feature.js";
 import { type CopyRecord, inNamespace, type Ownership } from "../../projects/index.js";
 import { listVolumes } from "../../volumes/index.js";
 import { isolate } from "./isolate.js";
-import type { CopyRules } from "./line-edits.js";
+import type { CopyRules } from "./setting-rules.js";
 
 /** The cluster's state. */
 export interface CopySource extends Pick<FeatureContext, "view" | "models"> {
@@ -118,7 +118,8 @@ export function copyResolver(source: CopySource): UnitResolver {
   const rewrite: UnitResolver["rewrite"] = (name, content, submitter) => {
     const project = projectOf(name, content, submitter.project);
     const copy = source.ownership.copy(project);
-    return copy ? isolate(name, content, rulesOf(project, copy, source)) : content;
+    if (copy === undefined) return content;
+    return renderDefinition(isolate(readDefinition(name, content), rulesOf(project, copy, source)));
   };
   return Object.assign(resolve, { rewrite });
 }

@@ -1,13 +1,13 @@
 import { NodeError } from "../../../errors.js";
 import { volumesOf } from "../../../state/placement/ties.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { type CopyRecord, importVolume, listData } from "../../projects/index.js";
 import { type Fill, findCheckpoint } from "../checkpoints/index.js";
 import type { Target } from "../plan/plan-up.js";
 import type { CopyOptions } from "./copy-record.js";
-import type { CopyRules } from "./line-edits.js";
 import { type CopySource, nameInCopy } from "./rules.js";
+import type { CopyRules } from "./setting-rules.js";
 
 /**
  * Returns the volumes and units of the source whose data a copy gets, with their names in the copy.
@@ -59,7 +59,7 @@ export function unfilledVolumes(
   rules: CopyRules,
 ): string[] {
   return services
-    .flatMap(({ unit, content }) => parseUnit(unit, content).model ?? [])
+    .flatMap(({ definition }) => factsOf(definition).model ?? [])
     .flatMap(withContainers)
     .flatMap(volumesOf)
     .filter((name) => rules.volumeFor(name) === name && !isSharedUpload(rules.project, name))

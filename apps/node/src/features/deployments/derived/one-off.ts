@@ -87,7 +87,7 @@ export function oneOffOf(
 
 /** Returns a service's definition. One in a pod gets the pod's networks and placement as its own. */
 function outsidePod({ group, model }: Member): UnitDefinition {
-  const whole = readDefinition(group.name, group.content);
+  const whole = group.definition;
   const own = containersIn(whole)
     .values()
     .find(({ name }) => name === model.name.name);

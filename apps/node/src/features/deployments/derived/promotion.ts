@@ -28,9 +28,9 @@ export async function withPromotedImages(
   const revision = await deployedRevision(source, options);
   const counterparts = membersOf(revision.groups, options.view);
 
-  const wanted = request.services.map(({ unit: name, content }) => ({
+  const wanted = request.services.map(({ unit: name, definition }) => ({
     name,
-    content,
+    definition,
     service: "",
     units: {},
     isAutoscaled: false,

@@ -2,7 +2,7 @@
 
 import type { ScaleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { templateOf } from "../plan/names.js";
 import { conditionsOf } from "../plan/project-state.js";
 import type { UnattendedUp } from "../plan/request.js";
@@ -55,7 +55,7 @@ function replicatedService(project: string, name: string, members: readonly Memb
   if (isOfFolder(member)) {
     throw refusal(`${project} is a folder of units`, "flotilla scale adds instances of a template");
   }
-  if (!parseUnit(group.name, group.content).model?.name.isTemplate) {
+  if (!factsOf(group.definition).model?.name.isTemplate) {
     throw refusal("it runs on every machine", "change its deploy.mode, and run up");
   }
   if (group.service !== name) {

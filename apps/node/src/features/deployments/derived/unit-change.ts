@@ -4,19 +4,21 @@
  * of an autoscaled service, and the instances that are made from a folder's template.
  */
 
-import { splitPins } from "@flotilla/client/internal";
 import { isSchedule } from "@flotilla/internal/compose";
 import { parseUnitName } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import type { UnitChange } from "../../../api/unit-changes.js";
 import { NodeError } from "../../../errors.js";
+import type { UnitRecord } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
+import { definitionOfUnit, factsOf } from "../../../state/units/definitions.js";
 import { podOf } from "../../../state/units/pods.js";
 import { groupOf } from "../../../state/units/project-of-file.js";
-import { isFromCompose, isFromFolder, parseUnit } from "../../../state/units/unit-models.js";
-import { submittedText } from "../plan/changed-keys.js";
+import { isSubmittedAlike } from "../plan/changed-keys.js";
 import { templateOf } from "../plan/names.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
 import type { UnattendedUp } from "../plan/request.js";
+import { readSubmitted } from "../plan/submitted.js";
 import type { RestoredService } from "../plan/wanted.js";
 import { withReplicas } from "./scale.js";
 import {
@@ -38,13 +40,12 @@ export interface ProjectChange {
 export function changeAsUp(change: UnitChange, options: DerivedOptions): ProjectChange | undefined {
   const { unit } = change;
   const { view, ownership } = options;
-  const given = "content" in change ? change.content : undefined;
-  const content = storedFile(unit, options) ?? given;
-  if (content === undefined || podOf(content) !== undefined) return undefined;
-  if (!isFromCompose(content) && !isFromFolder(content)) return undefined;
+  const file = storedFile(unit, options);
+  const definition = file ? definitionOfUnit(unit, file) : submittedIn(change);
+  if (definition === undefined || podOf(file?.content) !== undefined) return undefined;
 
   // A project begins with its first deployment, which takes over the units that were started singly.
-  const parsed = parseUnit(unit, content);
+  const parsed = factsOf(definition);
   const project = parsed.compose?.project;
   if (project === undefined || ownership.project(project)?.revision === undefined) return undefined;
   if (parsed.isScaled || isExtraInstance(unit, view)) return undefined;
@@ -58,11 +59,17 @@ export function changeAsUp(change: UnitChange, options: DerivedOptions): Project
 }
 
 /** Returns the file of a unit, or else that of its template or of another instance. */
-function storedFile(unit: string, { view }: DerivedOptions): string | undefined {
+function storedFile(unit: string, { view }: DerivedOptions): UnitRecord | undefined {
   const template = templateOf(unit);
   const known = view.units.get(unit) ?? view.units.get(template);
-  if (known !== undefined || !template.includes("@.")) return known?.value.content;
-  return view.units.entries().find(([name]) => templateOf(name) === template)?.[1].value.content;
+  if (known !== undefined || !template.includes("@.")) return known?.value;
+  return view.units.entries().find(([name]) => templateOf(name) === template)?.[1].value;
+}
+
+/** Returns the definition that a command brings, if it has a file. */
+function submittedIn(change: UnitChange): UnitDefinition | undefined {
+  const content = "content" in change ? change.content : undefined;
+  return content === undefined ? undefined : readSubmitted({ unit: change.unit, content });
 }
 
 function changeOfService(
@@ -93,17 +100,18 @@ function asItRuns({ group, unchanged }: StoredService): RestoredService {
 }
 
 function put(
-  { unit, content, desired }: Change<"put">,
+  change: Change<"put">,
   stored: StoredService,
   { view }: DerivedOptions,
 ): UnattendedUp | undefined {
+  const { unit, desired } = change;
   const { group, unchanged } = stored;
+  const definition = submittedIn(change);
   const isReplica = unit !== group.name && unit !== unchanged.timer?.unit;
   const addsReplica = isReplica && !view.units.has(unit);
   // Even the same text is an edit of an existing unit, because its references are pinned again.
   const isEdit =
-    content !== undefined &&
-    (!addsReplica || submittedText(content) !== submittedText(group.content));
+    definition !== undefined && (!addsReplica || !isSubmittedAlike(definition, group.definition));
   if (!isEdit && (!addsReplica || group.isAutoscaled)) return undefined;
 
   const isTemplate = parseUnitName(unit).isTemplate;
@@ -116,7 +124,7 @@ function put(
 
   // Only `deploy` undoes an edit.
   const update = { ...(service.update ?? DEFAULT_UPDATE), revert: false };
-  return { ...unawaited(edited({ ...service, update }, unit, content)), isEdit: true };
+  return { ...unawaited(edited({ ...service, update }, definition)), isEdit: true };
 }
 
 function rollout(
@@ -129,14 +137,16 @@ function rollout(
       hint: "leave out --canary",
     });
   }
-  const service = edited({ ...asItRuns(stored), update: { ...pace, surge } }, unit, content);
+  const definition = readSubmitted({ unit, content });
+  const service = edited({ ...asItRuns(stored), update: { ...pace, surge } }, definition);
   return { ...derivedUp([service]), isEdit: true };
 }
 
 /** Gives a service or its schedule a new file. A file with pins keeps them. */
-function edited(service: RestoredService, unit: string, content: string): RestoredService {
+function edited(service: RestoredService, definition: UnitDefinition): RestoredService {
+  const { name: unit, pins } = definition;
   const { recreate: _recreate, ...rest } = service;
-  if (unit === service.timer?.unit) return { ...rest, timer: { unit, content } };
+  if (unit === service.timer?.unit) return { ...rest, timer: { unit, definition } };
 
   if (unit !== service.unit && service.instances.some((name) => name !== unit)) {
     const message = `cannot change ${unit} alone: all replicas of a project's service have one file`;
@@ -144,12 +154,16 @@ function edited(service: RestoredService, unit: string, content: string): Restor
       hint: `change the Compose file and run up, or give the file to ${service.unit}`,
     });
   }
-  return { ...rest, content, isRestored: Object.keys(splitPins(content).pins).length > 0 };
+  return {
+    ...rest,
+    definition: { ...definition, name: service.unit },
+    isRestored: Object.keys(pins).length > 0,
+  };
 }
 
 function scaling({ count }: Change<"scale">, stored: StoredService): UnattendedUp | undefined {
-  const { name, content, isAutoscaled } = stored.group;
-  if (isAutoscaled || parseUnit(name, content).folder !== undefined) return undefined;
+  const { definition, isAutoscaled } = stored.group;
+  if (isAutoscaled || factsOf(definition).folder !== undefined) return undefined;
   return unawaited(withReplicas(stored, count));
 }
 
@@ -180,16 +194,16 @@ function removal(
 /** Returns the `up` that adds a service, if the change has the file of one. */
 function creation(change: UnitChange, { view }: DerivedOptions): UnattendedUp | undefined {
   const { unit } = change;
-  if (change.type !== "put" || view.units.has(unit) || change.content === undefined) {
-    return undefined;
-  }
-  const parsed = parseUnit(unit, change.content);
+  const definition = submittedIn(change);
+  if (change.type !== "put" || view.units.has(unit) || definition === undefined) return undefined;
+  const parsed = factsOf(definition);
   if (parsed.isScaled || isSchedule(unit, parsed.compose?.service ?? "")) return undefined;
 
   const instances = parseUnitName(unit).isTemplate ? [] : [unit];
+  const name = groupOf(unit, parsed);
   const service = {
-    unit: groupOf(unit, parsed),
-    content: change.content,
+    unit: name,
+    definition: { ...definition, name },
     instances,
     desired: { [unit]: change.desired },
   };

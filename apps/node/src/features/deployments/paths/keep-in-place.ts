@@ -1,14 +1,8 @@
-/** Rewrites an earlier unit file, so that it brings back no upload of a path that is in place now. */
+/** Transforms an earlier definition, so that it brings back no upload of a path that is in place now. */
 import { posix } from "node:path";
-import { splitPins, withPins } from "@flotilla/client/internal";
-import { parseUnitFile, serviceNameOf } from "@flotilla/units";
-import {
-  podContainerFiles,
-  withoutPodContainers,
-  withPodContainers,
-} from "@flotilla/units/internal";
+import { containersIn, repin, settingsIn, type UnitDefinition } from "@flotilla/units/internal";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withoutOrigin } from "../../../state/units/unit-hash.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { Declaration } from "../../projects/index.js";
 import { type Replacement, replaceUploads, type Upload, uploadsIn } from "./uploads.js";
 
@@ -24,8 +18,8 @@ export interface PathInPlace {
 }
 
 /** The result of {@link keepInPlace}. */
-export interface KeptFile {
-  readonly content: string;
+export interface KeptPaths {
+  readonly definition: UnitDefinition;
   /** The paths that it now mounts in place of their uploads. */
   readonly kept: readonly string[];
   /** The paths of which it still has an upload, because no mount can replace that. */
@@ -49,23 +43,25 @@ export function pathsInPlace(
   );
 }
 
-/** Mounts `paths` wherever the pinned file of a container or pod has an upload of them. It is a pure function. */
+/** Mounts `paths` wherever a pinned container or pod has an upload of them. It is a pure function. */
 export function keepInPlace(
   project: string,
-  { name, content }: { readonly name: string; readonly content: string },
+  earlier: UnitDefinition,
   paths: readonly PathInPlace[],
-): KeptFile {
-  if (paths.length === 0) return { content, kept: [], outdated: [] };
-
+): KeptPaths {
   const kept: string[] = [];
   const outdated: string[] = [];
-  const droppedConfigs: string[] = [];
-  // A unit that runs on every machine cannot have a volume.
-  const isGlobal = parseUnit(name, content).model?.fleet.global === true;
+  if (paths.length === 0) return { definition: earlier, kept, outdated };
 
-  function rewriteContainer(unit: string, text: string): string {
-    const { compose, model } = parseUnit(unit, text);
-    const uploads = uploadsIn(project, text);
+  // A unit that runs on every machine cannot have a volume.
+  const isGlobal = factsOf(earlier).model?.fleet.global === true;
+  const members = containersIn(earlier);
+  const containers = members.size > 0 ? members : new Map([[undefined, earlier]]);
+
+  let definition = earlier;
+  for (const [file, container] of containers) {
+    const { compose, model } = factsOf(container);
+    const uploads = uploadsIn(project, container);
     const { volumes = [], binds = [] } = model?.container ?? {};
     const mounted = [...volumes, ...binds].map(({ destination }) => destination);
     mounted.push(...uploads.map(({ target }) => target));
@@ -83,38 +79,25 @@ export function keepInPlace(
         const { volume, subpath, writable } = path;
         replacements.push({ upload, volume, subpath, readOnly: upload.readOnly || !writable });
         kept.push(path.shown ?? path.target);
-        droppedConfigs.push(...upload.configs);
       }
     }
-    return replaceUploads(text, replacements);
+    definition = replaceUploads(definition, file, replacements);
   }
-
-  const { source, pins } = splitPins(content);
-  const text = mapContainers(name, source, rewriteContainer);
-  if (kept.length === 0) return { content, kept, outdated };
-
-  const newPins: Record<string, string> = { ...withoutOrigin(pins), "volumes:local": "required" };
-  for (const config of droppedConfigs) {
-    if (!text.includes(config)) delete newPins[`config:${config}`];
-  }
-  return { content: withPins(text, newPins), kept, outdated };
+  if (kept.length > 0) definition = withPinsOfVolumes(definition, earlier);
+  return { definition, kept, outdated };
 }
 
-/** Applies `rewrite` to a container's file, or to that of each container in a pod. */
-function mapContainers(
-  unit: string,
-  text: string,
-  rewrite: (unit: string, text: string) => string,
-): string {
-  const file = parseUnitFile(text);
-  const members = podContainerFiles(file);
-  if (members.length === 0) return rewrite(unit, text);
-
-  const rewritten = members.map((member) => ({
-    ...member,
-    content: rewrite(serviceNameOf(member.file), member.content),
-  }));
-  return withPodContainers(withoutPodContainers(file), rewritten);
+/** Adds the pin that volumes need, and removes those of the config files that only `earlier` has. */
+function withPinsOfVolumes(definition: UnitDefinition, earlier: UnitDefinition): UnitDefinition {
+  const pins: Record<string, string> = {
+    ...withoutOrigin(earlier.pins),
+    "volumes:local": "required",
+  };
+  const remaining = new Set(settingsIn(definition, "config").map(({ name }) => name));
+  for (const { name } of settingsIn(earlier, "config")) {
+    if (!remaining.has(name)) delete pins[`config:${name}`];
+  }
+  return repin(definition, pins);
 }
 
 /** Returns the path in place that an upload is a copy of. It may lie inside a mounted directory. */

@@ -1,10 +1,10 @@
 import { posix } from "node:path";
 import type { MachinePath } from "@flotilla/client";
 import type { ContainerVolume } from "@flotilla/units";
-import { isConfined } from "../../../state/capabilities/confined.js";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
+import { factsOf, isConfinedDefinition } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { FILE_ENTRY, linkOf } from "../../volumes/index.js";
 
@@ -15,22 +15,16 @@ export interface PathOptions {
   readonly isPathMissing: (place: MachinePath) => Promise<boolean>;
 }
 
-/** A unit file and its name. */
-export interface NamedFile {
-  readonly name: string;
-  readonly content: string;
-}
-
-/** Lists the volumes that the containers of a file mount. */
-export function volumeMountsOf({ name, content }: NamedFile): ContainerVolume[] {
-  const { model } = parseUnit(name, content);
+/** Lists the volumes that the containers of a definition mount. */
+export function volumeMountsOf(definition: UnitDefinition): ContainerVolume[] {
+  const { model } = factsOf(definition);
   const models = model ? withContainers(model) : [];
   return models.flatMap(({ container }) => container?.volumes ?? []);
 }
 
-/** Describes each path in place that a file mounts and that is gone. `isProvided` names mounts to skip. */
+/** Describes each path in place that a definition mounts and that is gone. `isProvided` names mounts to skip. */
 export async function missingPaths(
-  file: NamedFile,
+  definition: UnitDefinition,
   isProvided: (mount: ContainerVolume) => boolean,
   { view, isPathMissing }: PathOptions,
 ): Promise<string[]> {
@@ -40,12 +34,12 @@ export async function missingPaths(
     if (link === undefined || isProvided(mount)) return [];
 
     // A limited caller's subpath could lead through a symbolic link to any path of the machine.
-    const skipsSubpath = subpath === FILE_ENTRY || isConfined(file.content);
+    const skipsSubpath = subpath === FILE_ENTRY || isConfinedDefinition(definition);
     const path = skipsSubpath ? link.path : posix.join(link.path, subpath);
     const isMissing = await isPathMissing({ machine: link.machine, path });
     return isMissing ? [`${path} no longer exists on ${nameOfMachine(view, link.machine)}`] : [];
   }
 
-  const problems = await Promise.all(volumeMountsOf(file).map(describe));
+  const problems = await Promise.all(volumeMountsOf(definition).map(describe));
   return [...new Set(problems.flat())];
 }

@@ -4,7 +4,8 @@ import type { Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { isUploadOf } from "@flotilla/internal/node";
 import type { ContainerVolume } from "@flotilla/units";
-import { isConfined } from "../../../state/capabilities/confined.js";
+import { renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
+import { isConfinedDefinition } from "../../../state/units/definitions.js";
 import { overridesOf } from "../../local-paths/index.js";
 import {
   declarationAfter,
@@ -18,7 +19,7 @@ import type { Program, Step, Task } from "../plan/program.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import type { ProjectState } from "../plan/project-state.js";
 import { keepInPlace, type PathInPlace, pathsInPlace } from "./keep-in-place.js";
-import { missingPaths, type NamedFile, type PathOptions, volumeMountsOf } from "./missing-paths.js";
+import { missingPaths, type PathOptions, volumeMountsOf } from "./missing-paths.js";
 
 /** A planned `up`. */
 interface PlannedUp {
@@ -42,25 +43,24 @@ export async function prepareReverts(
   if (replaced.length === 0) return program;
 
   // The client links new paths after the plan is accepted, and before it runs.
-  const files = Object.entries(program.files).map(
-    ([name, content]): NamedFile => ({ name, content }),
-  );
-  const next = declarationAfter(statement, importServices(state.project, files), reading);
+  const definitions = Object.values(program.files);
+  const written = definitions.map((definition) => ({ definition }));
+  const next = declarationAfter(statement, importServices(state.project, written), reading);
   const paths = pathsInPlace(next, (volume, { local }) =>
     local && !isLimited
       ? local.treatment === "in-place"
       : linkOf(options.view, volume) !== undefined,
   );
-  const newMounts = files.flatMap(volumeMountsOf);
+  const newMounts = definitions.flatMap(volumeMountsOf);
   const staysMounted = ({ name, subpath }: ContainerVolume): boolean =>
     newMounts.some((mount) => mount.name === name && mount.subpath === subpath);
 
   const warnings: Warning[] = [];
-  const adapted = new Map<string, string>();
+  const adapted = new Map<string, UnitDefinition>();
   for (const unit of replaced) {
     const uploaded = await withoutOverridden(paths, unit, state, options);
-    const { content, outdated } = keepInPlace(state.project, unit, uploaded);
-    if (content !== unit.content) adapted.set(unit.content, content);
+    const { definition, outdated } = keepInPlace(state.project, unit.definition, uploaded);
+    if (definition !== unit.definition) adapted.set(renderDefinition(unit.definition), definition);
 
     for (const path of outdated) {
       warnings.push(
@@ -69,7 +69,7 @@ export async function prepareReverts(
         ),
       );
     }
-    for (const problem of await missingPaths(unit, staysMounted, options)) {
+    for (const problem of await missingPaths(unit.definition, staysMounted, options)) {
       warnings.push(
         harmless(`warning: ${unit.service} cannot be rolled back if its update fails: ${problem}`),
       );
@@ -87,9 +87,9 @@ function revertibleUnits({ tasks }: Program, { units }: ProjectState): ProjectUn
   const rolledOut = steps.flatMap((step) => (step.type === "rollout" ? step.unit : []));
   const putBack = tasks.flatMap(({ revert }) => Object.values(revert?.files ?? {}));
   const revertible = units.filter(
-    ({ group, content }) => rolledOut.includes(group) || putBack.includes(content),
+    ({ group, definition }) => rolledOut.includes(group) || putBack.includes(definition),
   );
-  return [...new Map(revertible.map((unit) => [unit.content, unit])).values()];
+  return [...new Map(revertible.map((unit) => [renderDefinition(unit.definition), unit])).values()];
 }
 
 /** Leaves out the paths that a unit already has in place through an override of 0.5.0, perhaps of another checkout. */
@@ -100,9 +100,9 @@ async function withoutOverridden(
   { view, isPathMissing }: PathOptions,
 ): Promise<PathInPlace[]> {
   const overridden = new Set<PathInPlace["shown"]>();
-  for (const { name, pod = name, service, model, content, target: machine } of units) {
+  for (const { name, pod = name, service, model, definition, target: machine } of units) {
     const isPart = templateOf(pod) === templateOf(deployed.name);
-    if (!isPart || !model || !machine || isConfined(content)) continue;
+    if (!isPart || !model || !machine || isConfinedDefinition(definition)) continue;
 
     for (const { source, storedAs } of overridesOf(view, machine, { project, service }, model)) {
       const path = paths.find(({ shown }) => shown && isUploadOf(shown, storedAs));
@@ -114,22 +114,23 @@ async function withoutOverridden(
 
 /** Makes a task revert to other files. `adapted` has them by the text of the deployed ones. */
 function revertingTo(
-  adapted: ReadonlyMap<string, string>,
+  adapted: ReadonlyMap<string, UnitDefinition>,
   task: Task,
   replaced: readonly ProjectUnit[],
 ): Task {
   const steps = task.steps.map((step): Step => {
     if (step.type !== "rollout") return step;
-    const entries = replaced
-      .filter(({ group, content }) => group === step.unit && adapted.has(content))
-      .map(({ hash, content }) => [hash, adapted.get(content)]);
+    const entries = replaced.flatMap(({ group, hash, definition }) => {
+      const standIn = group === step.unit && adapted.get(renderDefinition(definition));
+      return standIn ? [[hash, renderDefinition(standIn)]] : [];
+    });
     return entries.length === 0 ? step : { ...step, revertsTo: Object.fromEntries(entries) };
   });
   if (task.revert === undefined) return { ...task, steps };
 
-  const files = Object.entries(task.revert.files).map(([key, content]) => [
+  const files = Object.entries(task.revert.files).map(([key, definition]) => [
     key,
-    adapted.get(content) ?? content,
+    adapted.get(renderDefinition(definition)) ?? definition,
   ]);
   return { ...task, steps, revert: { ...task.revert, files: Object.fromEntries(files) } };
 }

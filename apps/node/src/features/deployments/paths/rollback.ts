@@ -4,12 +4,12 @@ import { NodeError } from "../../../errors.js";
 import type { Declaration, StoredRevision } from "../../projects/index.js";
 import { linkOf } from "../../volumes/index.js";
 import type { Program } from "../plan/program.js";
-import { type KeptFile, keepInPlace, pathsInPlace } from "./keep-in-place.js";
+import { type KeptPaths, keepInPlace, pathsInPlace } from "./keep-in-place.js";
 import { missingPaths, type PathOptions } from "./missing-paths.js";
 
 /** A revision whose files mount the paths that are in place now. */
 export interface AdaptedRevision extends StoredRevision {
-  readonly groups: (StoredRevision["groups"][number] & KeptFile)[];
+  readonly groups: (StoredRevision["groups"][number] & KeptPaths)[];
 }
 
 /** Gives a revision the declaration's paths in place, wherever it has uploads of them. */
@@ -22,7 +22,7 @@ export function withPathsInPlace(
   const paths = pathsInPlace(declaration, (volume) => linkOf(view, volume) !== undefined);
   const groups = revision.groups.map((group) => ({
     ...group,
-    ...keepInPlace(project, group, paths),
+    ...keepInPlace(project, group.definition, paths),
   }));
   return { ...revision, groups };
 }
@@ -53,7 +53,11 @@ export async function reviewRestoredPaths(
   const filled = volumesFilledBy(program);
   const missing = await Promise.all(
     restored.map(async (group) => {
-      const problems = await missingPaths(group, ({ name = "" }) => filled.includes(name), options);
+      const problems = await missingPaths(
+        group.definition,
+        ({ name = "" }) => filled.includes(name),
+        options,
+      );
       return problems.map((problem) => `${group.service}: ${problem}`);
     }),
   );

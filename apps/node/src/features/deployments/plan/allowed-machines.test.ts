@@ -1,3 +1,4 @@
+import { readDefinition } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { pod, service } from "../../../../test/support/deployment-world.js";
 import { startImageState } from "../../../../test/support/image-state.js";
@@ -23,8 +24,8 @@ it("allows the machines that a service's placement does, even if they take no un
     service("nowhere", { lines: needs("disk=tape") }),
     { ...global, unit: "shop-global.service" },
     pod({ web: {}, side: {} }, needs("disk=ssd")),
-  ];
-  expect(allowedMachines("shop", { services }, view)).toEqual({
+  ].map(({ unit, content }) => readDefinition(unit, content));
+  expect(allowedMachines("shop", services, view)).toEqual({
     "shop-data@.service": ["m1", "m2", "m3"],
     "shop-named@.service": ["m1", "m3"],
     "shop-able@.service": ["m2"],
@@ -32,5 +33,5 @@ it("allows the machines that a service's placement does, even if they take no un
     "shop-global.service": ["m3"],
     "shop-web-pod@.service": ["m3"],
   });
-  expect(() => allowedMachines("blog", { services }, view)).toThrow("not a unit of project blog");
+  expect(() => allowedMachines("blog", services, view)).toThrow("not a unit of project blog");
 });

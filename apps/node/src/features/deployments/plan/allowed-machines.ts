@@ -1,11 +1,11 @@
-import type { PostAllowedMachines } from "@flotilla/client";
 import { Scheduler } from "@flotilla/scheduler";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import { jobFrom, machineOf } from "../../../state/placement/cluster-state.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { isPermanentRefusal } from "../../volumes/index.js";
-import { readFile } from "./wanted.js";
+import { checkDefinition } from "./wanted.js";
 
 /**
  * Returns the IDs of the machines that each service's file allows, by its unit. Other units and the places
@@ -14,21 +14,23 @@ import { readFile } from "./wanted.js";
  */
 export function allowedMachines(
   project: string,
-  { services }: PostAllowedMachines,
+  definitions: readonly UnitDefinition[],
   view: ClusterView,
 ): Record<string, string[]> {
   const machines = upMachinesWith(view, "containers").map((machine) => machineOf(machine));
 
-  const allowedFor = (unit: string, content: string): string[] => {
-    readFile(unit, content, { project });
+  const allowedFor = (definition: UnitDefinition): string[] => {
+    checkDefinition(definition, { project });
 
     // Ask a scheduler that knows only the first replica.
-    const name = unit.replace("@.", "@1.");
-    const job = jobFrom(name, "launched", parseUnit(name, content));
+    const name = definition.name.replace("@.", "@1.");
+    const job = jobFrom(name, "launched", factsOf(definition, name));
     return Scheduler.of({ machines, units: job ? [job] : [] })
       .explain(name)
       .filter(({ refusals }) => !refusals.some(({ option }) => isPermanentRefusal(option)))
       .map(({ machine }) => machine);
   };
-  return Object.fromEntries(services.map(({ unit, content }) => [unit, allowedFor(unit, content)]));
+  return Object.fromEntries(
+    definitions.map((definition) => [definition.name, allowedFor(definition)]),
+  );
 }

@@ -1,5 +1,4 @@
-import { withPins } from "@flotilla/client/internal";
-import { withPodContainers } from "@flotilla/units/internal";
+import { readDefinition, repin, withPodContainers } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { hasNewImage } from "./changed-keys.js";
@@ -15,7 +14,7 @@ const POD = withPodContainers(
 );
 const members = parseUnit("shop-pod.service", POD).model.pod.containers;
 const pinned = ([stable, canary]) =>
-  withPins(POD, {
+  repin(readDefinition("shop-pod.service", POD), {
     "image:docker.io/library/app:stable": stable,
     "image:docker.io/library/app:canary": canary,
   });
@@ -28,5 +27,5 @@ it.each([
   const stored = pinned([OLD, NEW]);
   const state = { digestOf: (image) => digests[TAGS.indexOf(image.split(":")[1])] };
   expect(hasNewImage({ members }, stored, state)).toBe(isNew);
-  expect(hasNewImage({ isRestored: true, content: pinned(digests) }, stored, state)).toBe(isNew);
+  expect(hasNewImage({ isRestored: true, definition: pinned(digests) }, stored, state)).toBe(isNew);
 });

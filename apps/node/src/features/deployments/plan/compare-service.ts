@@ -2,10 +2,11 @@
 
 import type { ServicePlan } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { composeKeysText, hasRecreateMark } from "@flotilla/internal/compose";
+import { composeKeysText } from "@flotilla/internal/compose";
+import { renderDefinition } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
-import { unitHash } from "../../../state/units/unit-hash.js";
-import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
+import { hashOf } from "../../../state/units/definitions.js";
+import { changedKeys, hasNewImage, isSubmittedAlike, REGROUPED } from "./changed-keys.js";
 import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isDown, type ProjectState } from "./project-state.js";
@@ -59,7 +60,7 @@ export function compareService(
   const isTimerCurrent =
     storedTimer !== undefined &&
     (storedTimer.desired === "launched" || wanted.desired !== undefined) &&
-    submittedText(storedTimer.content) === submittedText(timer.content);
+    isSubmittedAlike(storedTimer.definition, timer.definition);
   return { ...plan, action: isTimerCurrent ? "none" : "schedule" };
 }
 
@@ -140,8 +141,8 @@ function needsStart(
  */
 function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectState): string[] {
   const { template, replicas } = deployed;
-  const stored = (template ?? replicas[0])?.content ?? "";
-  const keys = changedKeys(wanted, stored, state);
+  const stored = (template ?? replicas[0])?.definition;
+  const keys = stored ? changedKeys(wanted, stored, state) : [];
 
   if (wanted.recreate === "never") {
     const addsReplicas = wanted.instances.some((name) => !namesOf(replicas).includes(name));
@@ -157,7 +158,10 @@ function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectSta
 
   // The template is current, but an update may have stopped halfway, or still be running.
   const incoming = state.incomingFile(wanted.unit);
-  const hasOtherVersion = replicas.some(({ content }) => content !== template?.content);
+  const templateText = template && renderDefinition(template.definition);
+  const hasOtherVersion = replicas.some(
+    ({ definition }) => renderDefinition(definition) !== templateText,
+  );
   const getsOtherVersion =
     incoming !== undefined && changedKeys(wanted, incoming, state).length > 0;
   if (hasOtherVersion || getsOtherVersion) return ["the version that replicas run"];
@@ -178,14 +182,14 @@ function hasWantedContainers(
   // A failed update can leave a global service with different files on its machines.
   const onMachines = template.global ? template.containers : [];
   const machineStates = onMachines.flatMap((container) => container.state ?? []);
-  const templateHash = unitHash(template.content);
+  const templateHash = hashOf(template.definition);
   const isUniform = [template, ...replicas, ...machineStates].every(
     ({ hash }) => hash === templateHash,
   );
 
   return (
     isUniform &&
-    !hasNewImage(wanted, template.content, state) &&
+    !hasNewImage(wanted, template.definition, state) &&
     describeSameContainers(template, wanted)
   );
 }
@@ -206,10 +210,10 @@ function planRecreation(
   state: ProjectState,
 ): Pick<ServicePlan, "action" | "replace"> {
   // An update that stopped halfway has given some replicas the file already.
-  const needsFile = ({ content }: ProjectUnit): boolean =>
+  const needsFile = ({ definition }: ProjectUnit): boolean =>
     wanted.recreate === "always" ||
-    (!wanted.isRestored && hasRecreateMark(content)) ||
-    changedKeys(wanted, content, state).length > 0;
+    (!wanted.isRestored && definition.recreatedBy !== undefined) ||
+    changedKeys(wanted, definition, state).length > 0;
   const replace = namesOf(replicas.filter(needsFile));
 
   // Only a rollout can return to a version that works, or revert a hanging rollout for a rollback.

@@ -1,6 +1,5 @@
 /** Fills in the parts of an `up`'s program besides its tasks: the plan that is shown, and the files. */
 import type { PlannedContainer } from "@flotilla/client";
-import { importContainerName } from "@flotilla/internal/compose";
 import { isJob } from "./is-job.js";
 import { displayNames, instanceLike, isTimer } from "./names.js";
 import type { ProgramBuilder } from "./program-builder.js";
@@ -71,12 +70,11 @@ function describeContainers(
   const ending = containers.filter(({ name, pod }) => endingInstances.includes(pod ?? name));
   for (const container of ending) builder.note(container, "remove");
 
-  for (const { service, unit, model } of wanted.members) {
+  for (const { service, unit, containerName } of wanted.members) {
     for (const instance of wanted.instances) {
       const name = instanceLike(unit, instance);
       const existing = containers.find((container) => container.name === name);
       if (existing === undefined) {
-        const containerName = importContainerName(model.unit.description ?? "");
         const names = displayNames(state.project, { name, service, folder, containerName });
         builder.note({ ...names, name, service, role: "container" }, "create");
       } else if (ending.includes(existing) || destroyed.includes(existing)) {
@@ -116,14 +114,14 @@ function addFiles(builder: ProgramBuilder, change: ServiceChange, { units }: Pro
   // New replicas of an unchanged service get the stored file, whose pins give them the same image.
   const hasNewFile = deploysNewVersion(plan) || plan.inPlace === true;
   const stored = hasNewFile ? undefined : units.find(({ name }) => name === unit);
-  const { content } = stored ?? wanted;
-  if (hasNewFile || plan.add.length > 0) builder.files[unit] = content;
+  const { definition } = stored ?? wanted;
+  if (hasNewFile || plan.add.length > 0) builder.files[unit] = definition;
 
   const { isTemplate } = wanted.model.name;
-  builder.runs.push({ name: unit, content, ...(isTemplate && { instances: instances.length }) });
+  builder.runs.push({ definition, ...(isTemplate && { instances: instances.length }) });
 
   if (timer !== undefined) {
-    builder.files[timer.unit] = timer.content;
-    builder.runs.push({ name: timer.unit, content: timer.content });
+    builder.files[timer.unit] = timer.definition;
+    builder.runs.push({ definition: timer.definition });
   }
 }

@@ -1,35 +1,35 @@
 /**
- * Changes in place: a service gets a new file, and keeps its containers. `withoutManagedKeys` defines which
+ * Changes in place: a service gets a new file, and keeps its containers. `isSameContainer` defines which
  * lines may differ, and state/units/unit-hash.ts explains why machines then leave the containers alone.
  */
 
-import { splitPins, withPins } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
-import { attachmentOf, withoutManagedKeys } from "@flotilla/units/internal";
-import { isConfined } from "../../../state/capabilities/confined.js";
+import {
+  attachmentOf,
+  isSameContainer,
+  repin,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
+import { isConfinedDefinition, withHashOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { isProtected } from "../../../state/units/route-matching.js";
-import { inheritHash } from "../../../state/units/unit-hash.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
 import { copyKey, policiesOf } from "../../volumes/index.js";
-import { submittedText } from "./changed-keys.js";
 import type { Program } from "./program.js";
 import type { InPlaceFacts, ProjectState } from "./project-state.js";
 
 interface ServiceFile {
-  readonly content: string;
+  readonly definition: UnitDefinition;
   readonly model: UnitModel | undefined;
 }
 
 /** Tells whether two files differ at most in how their containers are managed. Pins are ignored. */
 export function describeSameContainers(stored: ServiceFile, wanted: ServiceFile): boolean {
-  const before = withoutManagedKeys(submittedText(stored.content));
-  const after = withoutManagedKeys(submittedText(wanted.content));
   // A route attaches a container that names no network to the default one.
   const keepsNetwork =
     attachmentOf(stored.model)?.requiresNetwork === attachmentOf(wanted.model)?.requiresNetwork;
-  return before === after && keepsNetwork;
+  return isSameContainer(stored.definition, wanted.definition) && keepsNetwork;
 }
 
 /** Returns the reason, if there is one, why containers must be recreated although only managed keys change. */
@@ -44,8 +44,8 @@ export function whyNotInPlace(
   );
   if (converted !== undefined) return `volume ${converted} moves to btrfs`;
 
-  const willBeConfined = facts.isCallerLimited || isConfined(wanted.content);
-  if (willBeConfined !== isConfined(stored.content)) {
+  const willBeConfined = facts.isCallerLimited || isConfinedDefinition(wanted.definition);
+  if (willBeConfined !== isConfinedDefinition(stored.definition)) {
     return `${willBeConfined ? "an unlimited" : "a limited"} credential has deployed it`;
   }
   return undefined;
@@ -86,8 +86,8 @@ export function withInPlaceFiles(
     if (step.type !== "reconfigure") continue;
 
     const stored = units.find(({ name }) => name === step.unit);
-    const content = pinned[step.unit];
-    if (stored && content) files[step.unit] = inPlaceFile(stored, content);
+    const wanted = pinned[step.unit];
+    if (stored && wanted) files[step.unit] = inPlaceFile(stored, wanted);
   }
   return files;
 }
@@ -96,7 +96,7 @@ export function withInPlaceFiles(
  * Returns the file to store for a change in place, given the wanted file with fresh pins. It has the stored
  * file's hash. It also keeps that file's pins of images, secrets and so on, since the containers do.
  */
-function inPlaceFile(stored: ServiceFile, pinned: string): string {
+function inPlaceFile(stored: ServiceFile, pinned: UnitDefinition): UnitDefinition {
   const containers = stored.model ? withContainers(stored.model) : [];
   const containerSecrets = containers
     .flatMap(referencesOf)
@@ -107,11 +107,11 @@ function inPlaceFile(stored: ServiceFile, pinned: string): string {
     return isRouteSecret || kind === "ingress" || kind === "snapshots";
   };
 
-  const storedPins = Object.entries(splitPins(stored.content).pins);
-  const freshPins = Object.entries(splitPins(pinned).pins);
+  const storedPins = Object.entries(stored.definition.pins);
+  const freshPins = Object.entries(pinned.pins);
   const pins = Object.fromEntries([
     ...storedPins.filter(([reference]) => !isOfManagedKey(reference)),
     ...freshPins.filter(([reference]) => isOfManagedKey(reference)),
   ]);
-  return inheritHash(withPins(pinned, pins), stored.content);
+  return withHashOf(repin(pinned, pins), stored.definition);
 }

@@ -68,7 +68,7 @@ export function completionSteps(
   const containers = units.filter(({ role, pod }) => role === "container" && pod === undefined);
   const due = containers.filter((unit) => completed.includes(unit.name) && isDown(unit));
   if (due.length === 0) return [];
-  builder.runs.push(...due.map(({ name, content }) => ({ name, content })));
+  builder.runs.push(...due.map(({ definition }) => ({ definition })));
   const runs = runsFor(namesOf(due), completedRun(at));
   return [{ type: "put", units: namesOf(due), desired: "launched", runs }];
 }
@@ -76,7 +76,7 @@ export function completionSteps(
 /** Returns the step that starts a stopped timer. */
 function resumeSteps(builder: ProgramBuilder, timer: ProjectUnit | undefined): Step[] {
   if (timer === undefined || timer.desired === "launched") return [];
-  builder.runs.push({ name: timer.name, content: timer.content });
+  builder.runs.push({ definition: timer.definition });
   return [{ type: "put", units: [timer.name], desired: "launched" }];
 }
 
@@ -133,7 +133,7 @@ export function launchSteps(
   const pods = state.units.filter(({ name }) => stopped.some(({ pod }) => pod === name));
   const launched = [...pods.filter(isDown), ...stopped];
   for (const unit of stopped) builder.note(unit, "start");
-  builder.runs.push(...launched.map(({ name, content }) => ({ name, content })));
+  builder.runs.push(...launched.map(({ definition }) => ({ definition })));
 
   const again = stopped.some(isCompleted);
   const podMembers = state.units.filter(({ pod }) => pods.some(({ name }) => name === pod));

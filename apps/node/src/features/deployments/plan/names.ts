@@ -41,7 +41,10 @@ export function templateOf(unit: string): string {
 }
 
 /** Returns the file that a program has for a unit: its own, or else that of its template. */
-export function fileFor(files: Readonly<Record<string, string>>, unit: string): string | undefined {
+export function fileFor<File>(
+  files: Readonly<Record<string, File>>,
+  unit: string,
+): File | undefined {
   return files[unit] ?? files[templateOf(unit)];
 }
 

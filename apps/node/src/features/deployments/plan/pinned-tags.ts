@@ -1,7 +1,8 @@
-import { pinnedImages, type TagDigests } from "../../images/index.js";
+import type { UnitDefinition } from "@flotilla/units/internal";
+import { imagesIn, type TagDigests } from "../../images/index.js";
 
-/** Returns the digests that unit files pin, by tag. */
-export function tagsIn(files: readonly string[]): TagDigests {
-  const pins = files.flatMap((content) => [...pinnedImages(content)]);
+/** Returns the digests that definitions pin, by tag. */
+export function tagsIn(definitions: readonly UnitDefinition[]): TagDigests {
+  const pins = definitions.flatMap((definition) => [...imagesIn(definition.pins)]);
   return Object.fromEntries(pins.filter(([reference]) => !reference.includes("@")));
 }

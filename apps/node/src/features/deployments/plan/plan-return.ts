@@ -16,7 +16,7 @@ import type { Wanted } from "./wanted.js";
 export function planReturn(changes: readonly ServiceChange[], state: ProjectState): Revert {
   const rewrites = changes.filter(({ plan }) => deploysNewVersion(plan) || plan.inPlace);
   const rewritten = rewrites.map(({ wanted }) => wanted);
-  const files = new Map(state.units.map(({ name, content }) => [name, content]));
+  const files = new Map(state.units.map(({ name, definition }) => [name, definition]));
   const created = rewritten.filter(({ unit }) => !files.has(unit));
   const updated = rewritten.filter(({ unit }) => files.has(unit));
 
@@ -26,7 +26,9 @@ export function planReturn(changes: readonly ServiceChange[], state: ProjectStat
   return {
     hasData: rewrites.some(({ hasData }) => hasData),
     isForced: rewritten.every(({ update }) => update.forceRevert),
-    files: Object.fromEntries(updated.map(({ unit }) => [unit, files.get(unit) ?? ""])),
+    files: Object.fromEntries(
+      [...files].filter(([name]) => updated.some(({ unit }) => unit === name)),
+    ),
     steps: [...clearingSteps(created, halted), ...restoringSteps(updated, running, halted, state)],
   };
 }

@@ -42,8 +42,8 @@ export function planRevert(
 
   return {
     files: Object.fromEntries([
-      ...rewritten.map(({ hash, content }) => [hash, content]),
-      ...updated.map(({ unit }) => [unit, surviving.get(unit)?.content]),
+      ...rewritten.map(({ hash, definition }) => [hash, definition]),
+      ...updated.map(({ unit }) => [unit, surviving.get(unit)?.definition]),
     ]),
     steps: [
       { type: "refuse-stopped", units: launched },

@@ -39,7 +39,7 @@ import {
 } from "./wanted.js";
 
 /** An `up`, or a rollback whose revision has been read. */
-export interface Target extends Omit<UpRequest, "action"> {
+export interface Target extends Omit<UpRequest, "action" | "services"> {
   readonly services: readonly RestoredService[];
   /** The services that a rollback leaves as they are, unless it has to deploy their pod. */
   readonly unselected?: readonly string[];
@@ -130,8 +130,8 @@ export function planUp(target: Target, present: ProjectState): Program {
   if (changesServices) builder.cleanUp();
 
   // A destroyed template frees its share of the project's limits.
-  for (const { name, content, role } of destroyed) {
-    if (role === "template") builder.runs.push({ name, content, instances: 0 });
+  for (const { definition, role } of destroyed) {
+    if (role === "template") builder.runs.push({ definition, instances: 0 });
   }
 
   const settled = !changesServices && changes.every((change) => isSettled(change, state));

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { DeploymentPlan, PlannedContainer, ServicePlan } from "@flotilla/client";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import type { Gate, Program, Step, Task } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 
@@ -10,7 +11,7 @@ export const STOP_MS = 600_000;
 export class ProgramBuilder {
   readonly services: ServicePlan[] = [];
   readonly tasks: Task[] = [];
-  readonly files: Record<string, string> = {};
+  readonly files: Record<string, UnitDefinition> = {};
   readonly runs: Program["runs"][number][] = [];
   readonly #containers = new Map<string, PlannedContainer>();
   readonly #stopTimeoutMs: number | undefined;

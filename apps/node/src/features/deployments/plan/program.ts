@@ -4,7 +4,9 @@
  * run in order. A stored program outlives an update, so the fields keep their names.
  */
 
-import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
+import assert from "node:assert/strict";
+import type { DeploymentPlan } from "@flotilla/client";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import type { Desired, RolloutRecord } from "../../../state/records.js";
 import type { Run } from "../../../state/runs/run-record.js";
 import type { CaptureJob } from "../../data/index.js";
@@ -172,10 +174,24 @@ export interface Task
 export interface Program {
   readonly plan: DeploymentPlan;
   readonly tasks: readonly Task[];
-  /** The unit files that steps write, by template, global unit or timer. */
-  readonly files: Readonly<Record<string, string>>;
-  /** The files that it runs. They are checked before each task if the author is limited to the project. */
-  readonly runs: PostProjectCheck["units"];
+  /** The definitions that steps render and write, by template, global unit or timer. */
+  readonly files: Readonly<Record<string, UnitDefinition>>;
+  /** The units that it runs. They are checked before each task if the author is limited to the project. */
+  readonly runs: readonly RunningUnit[];
+}
+
+/** A unit that a program runs. */
+export interface RunningUnit {
+  readonly definition: UnitDefinition;
+  /** The number of a template's instances. */
+  readonly instances?: number;
+}
+
+/** Returns the definition that a step writes. The planner has added it together with the step. */
+export function requireFile(files: Program["files"], unit: string): UnitDefinition {
+  const definition = files[unit];
+  assert(definition !== undefined, `the program has no file for ${unit}`);
+  return definition;
 }
 
 /** Tells whether a step changes records. */

@@ -2,12 +2,14 @@ import type { ContainerStatus, UnitInfo, UnitRun } from "@flotilla/client";
 import { containerStatus } from "@flotilla/client/internal/status";
 import { serviceOfFolderUnit, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
 import type { StateRecord } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { timedRunOf } from "../../../state/runs/launch.js";
 import { runOf } from "../../../state/runs/run.js";
+import { definitionOfUnit } from "../../../state/units/definitions.js";
 import { groupOf, mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
@@ -32,7 +34,7 @@ export interface ProjectUnit extends UnitInfo {
   readonly shown: string;
   /** Its name within the project, such as `web-2`. A one-off container's task has it too. */
   readonly shortName: string;
-  readonly content: string;
+  readonly definition: UnitDefinition;
   readonly model: UnitModel | undefined;
   /**
    * `container` is any unit that runs, also a folder's process, socket or target. `extra` is the additional
@@ -132,7 +134,8 @@ export class ProjectReader {
 
     const { model, compose } = models.get(name, file);
     const info = { ...listed, ...(compose && { compose }), ...membership };
-    const unit = { ...info, group: groupOf(name, info), content: file.content, model };
+    const definition = definitionOfUnit(name, file, models);
+    const unit = { ...info, group: groupOf(name, info), definition, model };
     if (info.compose?.project === project) {
       const { service } = info.compose;
       const role = this.#roleOf(name, model);

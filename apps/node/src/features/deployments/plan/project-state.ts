@@ -1,6 +1,7 @@
 import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { conditionsOf } from "../../../state/ordering/start-conditions.js";
 import { isOnDemand, type ServiceSettings } from "../../projects/index.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
@@ -26,7 +27,7 @@ export interface ProjectState {
   /** Returns the declared settings of the services, by template or global unit. */
   settings(): Readonly<Record<string, ServiceSettings>>;
   /** Returns the file that a rollout in progress gives to a template or unit. */
-  incomingFile(unit: string): string | undefined;
+  incomingFile(unit: string): UnitDefinition | undefined;
   /** Absent if no service may change in place. */
   readonly inPlace?: InPlaceFacts;
 }

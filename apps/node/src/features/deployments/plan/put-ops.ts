@@ -1,13 +1,14 @@
 import type { RequestOp } from "@flotilla/kv";
-import { podNameOf } from "@flotilla/units/internal";
+import type { UnitModel } from "@flotilla/units";
+import { podNameOf, renderDefinition } from "@flotilla/units/internal";
 import { encodeRecord } from "../../../state/records.js";
 import { isBatch } from "../../../state/runs/launch.js";
 import type { RunCause } from "../../../state/runs/run-record.js";
 import { newRun, requestedRecord, withNewRun, withRunOf } from "../../../state/runs/start-run.js";
 import { runOps } from "../../../state/runs/write-run.js";
+import { definitionOfUnit, factsOf } from "../../../state/units/definitions.js";
 import { nextFile } from "../../../state/units/next-file.js";
 import { checkPodChange, podOf } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { putOp, unitHash } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
@@ -32,7 +33,8 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   const { file } = step;
   refuseUnreadable(unreadableOfUnit(view, unit));
   const known = view.units.get(unit)?.value;
-  const content = file === undefined ? known?.content : files[file];
+  const definition = file === undefined ? undefined : files[file];
+  const content = file === undefined ? known?.content : definition && renderDefinition(definition);
   // A one-off with `--rm` is destroyed when it exits, and an autoscaler removes replicas.
   if (content === undefined) return [];
   // A timer may have launched the job since the plan was made.
@@ -44,11 +46,11 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
     const record = nextFile(view, unit, { content, hash: unitHash(content) });
     ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
   }
-  if (known === undefined) ops.push(...placeOps(unit, content, step, context));
+  if (known === undefined) ops.push(...placeOps(unit, step, context));
 
   const planned = step.runs?.[unit];
   if (planned?.outcome) {
-    const { model } = parseUnit(unit, content);
+    const model = modelAfter(unit, step, context);
     const as = model !== undefined && isBatch(model) ? "job" : "container";
     const ended = { ...planned, outcome: { ...planned.outcome, as } } as const;
     return [...ops, ...plannedRunOps(unit, unitHash(content), ended, context)];
@@ -56,9 +58,20 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   return [
     ...ops,
     desiredOp(unit, content, step, context),
-    ...keptOps(unit, content, step.keeps ?? [], context),
+    ...keptOps(unit, step, context),
     ...containerRunOps(unit, content, step, context),
   ];
+}
+
+/** Returns the model that a unit has after a step. */
+function modelAfter(
+  unit: string,
+  { file }: PutStep,
+  { files, view }: PutContext,
+): UnitModel | undefined {
+  const stored = view.units.get(unit)?.value;
+  const definition = file === undefined ? stored && definitionOfUnit(unit, stored) : files[file];
+  return definition && factsOf(definition, unit).model;
 }
 
 /** Returns the writes that launch a unit with a planned run. `hash` is that of its file. */
@@ -95,14 +108,9 @@ function desiredOp(
 }
 
 /** Returns the writes that keep a service on its machine when it joins or leaves a pod. */
-function placeOps(
-  unit: string,
-  content: string,
-  { machines }: Pick<PutStep, "machines">,
-  source: Pick<PutContext, "keys" | "view">,
-): RequestOp[] {
-  const machine = machines?.[unit];
-  const ops = podNameOf(unit) ? homeFromContainers(parseUnit(unit, content).model, source) : [];
+function placeOps(unit: string, step: PutStep, source: PutContext): RequestOp[] {
+  const machine = step.machines?.[unit];
+  const ops = podNameOf(unit) ? homeFromContainers(modelAfter(unit, step, source), source) : [];
   if (machine === undefined || !source.view.machines.has(machine)) return ops;
   const record = encodeRecord("schedule", { machine, reason: "its service ran there before" });
   return [...ops, putOp(source.keys.schedule(unit), record)];
@@ -112,13 +120,10 @@ function placeOps(
  * Returns the writes that keep containers in their present desired state while their pod starts. A
  * container follows its pod unless its own record is written in the same transaction.
  */
-function keptOps(
-  pod: string,
-  content: string,
-  keeps: readonly string[],
-  { keys, view }: Pick<PutContext, "keys" | "view">,
-): RequestOp[] {
-  const model = keeps.length === 0 ? undefined : parseUnit(pod, content).model;
+function keptOps(pod: string, step: PutStep, context: PutContext): RequestOp[] {
+  const { keys, view } = context;
+  const { keeps = [] } = step;
+  const model = keeps.length === 0 ? undefined : modelAfter(pod, step, context);
   return (model?.pod?.containers ?? []).flatMap(({ model: { name } }) => {
     if (!keeps.includes(name.name)) return [];
     const own = view.desired.get(name.name)?.value;
@@ -133,12 +138,13 @@ function keptOps(
 function containerRunOps(
   pod: string,
   content: string,
-  { file: key, runs }: PutStep,
+  step: PutStep,
   context: PutContext,
 ): RequestOp[] {
   const { keys, view } = context;
+  const { file: key, runs } = step;
   // Without a new file, the containers exist, and the step names them among its units.
-  const model = runs && key !== undefined ? parseUnit(pod, content).model : undefined;
+  const model = runs && key !== undefined ? modelAfter(pod, step, context) : undefined;
   if (model?.pod === undefined) return [];
 
   return model.pod.containers.flatMap((container) => {

@@ -6,8 +6,10 @@ import type {
   ScaleRequest,
   UpdateRequest,
   UpRequest,
+  WantedService,
   Warning,
 } from "@flotilla/client";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { isFinished } from "../../../state/runs/run.js";
 import type { TagDigests } from "../../images/index.js";
 import { isJob } from "./is-job.js";
@@ -18,8 +20,14 @@ import type { RestoredService } from "./wanted.js";
 /** An update, by a client or by the cluster. The API does not accept its additional fields. */
 export interface Update extends UpdateRequest, Pick<UnattendedUp, "isUnattended" | "stopFirst"> {}
 
+/** A service of a request, with definitions in place of its files. */
+export interface DefinedService extends Omit<WantedService, "content" | "timer"> {
+  readonly definition: UnitDefinition;
+  readonly timer?: { readonly unit: string; readonly definition: UnitDefinition };
+}
+
 /** An `up`, which may stand for another command. The API does not accept its additional fields. */
-export interface UnattendedUp extends UpRequest {
+export interface UnattendedUp extends Omit<UpRequest, "services"> {
   readonly services: readonly RestoredService[];
   /** Its services are derived from the deployed ones, so it changes neither the project's settings nor its source. */
   readonly isDerived?: boolean;
@@ -66,8 +74,8 @@ export type Request =
   | UnattendedRollback;
 
 /** Submits a request of a client or of the cluster. */
-export interface Submission extends PutDeployment {
-  readonly request: Request | Update | ScaleRequest;
+export interface Submission extends Omit<PutDeployment, "request"> {
+  readonly request: Request | UpRequest | Update | ScaleRequest;
 }
 
 /** Returns the containers and pods that a request stops before its checkpoint. */

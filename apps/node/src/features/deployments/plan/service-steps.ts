@@ -1,6 +1,6 @@
 /** Turns the plan of one service into the steps that change its units. */
 import type { Desired, RolloutRecord } from "../../../state/records.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { hasProtectedRoute } from "./in-place.js";
 import { isJob } from "./is-job.js";
 import { isTimer } from "./names.js";
@@ -24,7 +24,7 @@ export function launchSteps(
 
   // Surplus replicas keep serving during a rolling update, unless they take up needed machines, or would
   // get the name that only one container can have.
-  const isNamed = parseUnit(wanted.unit, wanted.content).fixedNames !== undefined;
+  const isNamed = factsOf(wanted.definition).fixedNames !== undefined;
   const keepsSurplus = plan.action === "update" && !wanted.onePerMachine && !isNamed;
   const removedFirst = keepsSurplus ? plan.remove.filter(isTimer) : plan.remove;
   const removedLast = plan.remove.filter((name) => !removedFirst.includes(name));

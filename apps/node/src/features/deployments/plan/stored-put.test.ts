@@ -1,6 +1,9 @@
 import { expect, it } from "vitest";
 import { completedRun, RESUMED } from "./planned-runs.js";
-import { decodeProgram, encodeProgram } from "./stored-put.js";
+import { decodePuts, encodePuts } from "./stored-put.js";
+
+const encodeProgram = (program) => JSON.stringify(program, encodePuts);
+const decodeProgram = (text: string) => JSON.parse(text, decodePuts);
 
 const PUT = { type: "put", units: ["a"], desired: "launched" };
 const programOf = (fields: object) => ({ tasks: [{ steps: [{ ...PUT, ...fields }] }] });

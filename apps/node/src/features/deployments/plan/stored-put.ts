@@ -1,7 +1,7 @@
 // The codec of the runs in a stored `put` step. A leader of 0.7.0 may have planned the step, or may carry
 // it out during an update. No other file knows the fields of that release.
 
-import type { PlannedRun, Program, PutStep } from "./program.js";
+import type { PlannedRun, PutStep } from "./program.js";
 
 interface EarlierFields {
   readonly completedAt?: number;
@@ -15,14 +15,14 @@ interface EarlierFields {
 
 type StoredPut = PutStep & EarlierFields;
 
-/** Returns the stored text of a program. */
-export function encodeProgram(program: Program): string {
-  return JSON.stringify(program, (_key, value) => (isPut(value) ? encodePut(value) : value));
+/** The replacer for the JSON of a program. */
+export function encodePuts(_key: string, value: unknown): unknown {
+  return isPut(value) ? encodePut(value) : value;
 }
 
-/** Parses a stored program. Throws SyntaxError if it is damaged. */
-export function decodeProgram(text: string): Program {
-  return JSON.parse(text, (_key, value) => (isPut(value) ? decodePut(value) : value));
+/** The reviver for the JSON of a program. */
+export function decodePuts(_key: string, value: unknown): unknown {
+  return isPut(value) ? decodePut(value) : value;
 }
 
 function isPut(value: unknown): value is StoredPut {

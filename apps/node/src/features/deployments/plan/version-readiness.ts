@@ -21,9 +21,9 @@ export function readinessOfVersion(
   view: ClusterView,
   awaited: ReadonlySet<string> = new Set(),
 ): "stable" | "crashed" | "failed" | "none" {
-  const version = versionOf(group.content);
+  const version = versionOf(group.definition);
   const instances = units.filter(({ name }) => Object.hasOwn(group.units, name));
-  const updated = instances.filter(({ content }) => versionOf(content) === version);
+  const updated = instances.filter(({ definition }) => versionOf(definition) === version);
   const launched = units.filter(
     ({ name, pod = name, role, desired }) =>
       role === "container" && desired === "launched" && updated.some((unit) => unit.name === pod),

@@ -1,21 +1,23 @@
-import type { PostHomes } from "@flotilla/client";
 import { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
+import { renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
 import { clusterState, jobFrom } from "../../../state/placement/cluster-state.js";
 import { volumesOf } from "../../../state/placement/ties.js";
-import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
+import type { ParsedUnit } from "../../../state/units/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { allModels, chooseHome, connectedGroup, usersByVolume } from "../../volumes/index.js";
 import { fileFor, templateOf } from "./names.js";
 import type { Program } from "./program.js";
-import { readFile } from "./wanted.js";
+import type { DefinedService } from "./request.js";
+import { checkDefinition } from "./wanted.js";
 
 type Known = Pick<FeatureContext, "view" | "models">;
 
 /** A unit, and the file that it is going to have. */
 interface Coming {
   readonly name: string;
-  readonly content: string;
+  readonly definition: UnitDefinition;
 }
 
 /**
@@ -28,7 +30,10 @@ export function newVolumeHomes(
 ): Record<string, string> {
   const units = plan.services
     .flatMap(({ instances }) => instances)
-    .map((name) => ({ name, content: fileFor(files, name) ?? "" }));
+    .flatMap((name) => {
+      const definition = fileFor(files, name);
+      return definition ? { name, definition } : [];
+    });
   const homes = chooseHomes(units, (name) => known.view.units.has(name), known);
 
   // A service that joins or leaves a pod stays on its machine.
@@ -36,7 +41,8 @@ export function newVolumeHomes(
     steps.flatMap((step) => (step.type === "put" ? Object.entries(step.machines ?? {}) : [])),
   );
   for (const [unit, machine] of kept) {
-    const { model } = parseUnit(unit, fileFor(files, unit) ?? "");
+    const definition = fileFor(files, unit);
+    const model = definition && factsOf(definition, unit).model;
     for (const volume of model ? volumesOf(model) : []) {
       if (!known.view.records.volume.has(volume)) homes[volume] ??= machine;
     }
@@ -50,14 +56,17 @@ export function newVolumeHomes(
  */
 export function homesOfServices(
   project: string,
-  { services }: PostHomes,
+  services: readonly Pick<DefinedService, "unit" | "definition" | "instances">[],
   known: Known,
 ): Record<string, string> {
-  const units = services.flatMap(({ unit, content, instances }) => {
-    readFile(unit, content, { project });
+  const units = services.flatMap(({ unit, definition, instances }) => {
+    checkDefinition(definition, { project });
     const own = instances.filter((name) => templateOf(name) === unit);
     // A service without replicas has its constraints too.
-    return (own.length > 0 ? own : [unit.replace("@.", "@1.")]).map((name) => ({ name, content }));
+    return (own.length > 0 ? own : [unit.replace("@.", "@1.")]).map((name) => ({
+      name,
+      definition,
+    }));
   });
   return chooseHomes(units, () => true, known);
 }
@@ -70,8 +79,8 @@ function chooseHomes(
 ): Record<string, string> {
   const { view } = known;
   const coming = given
-    .filter(({ content }) => /Volume|Mount/.test(content))
-    .map(({ name, content }) => ({ name, ...parseUnit(name, content) }));
+    .filter(({ definition }) => mayMount(definition))
+    .map(({ name, definition }) => ({ name, ...factsOf(definition, name) }));
   const isNew = (volume: string): boolean => !view.records.volume.has(volume);
   const added = coming.flatMap(({ name, model }) =>
     model && needsHome(name) ? volumesOf(model).filter(isNew) : [],
@@ -96,12 +105,25 @@ function chooseHomes(
   return homes;
 }
 
+/** Returns false for a unit without mounts, without the cost of loading each of its instances. */
+function mayMount(definition: UnitDefinition): boolean {
+  const { model } = factsOf(definition);
+  return model === undefined || model.pod !== undefined || !!model.container?.volumes.length;
+}
+
 /** Returns the machine for the data of a sticky unit that is not submitted, as if it were. */
-export function homeOfUnit({ name, content }: Coming, known: Known): string | undefined {
-  const parsed = parseUnit(name, content);
+export function homeOfUnit({ name, definition }: Coming, known: Known): string | undefined {
+  const parsed = factsOf(definition, name);
   const { all, scheduler } = withComing([{ name, ...parsed }], known);
   const own = { units: [name], volumes: parsed.model ? volumesOf(parsed.model) : [] };
-  return chooseHome(known.view, scheduler, own, all, undefined, new Map([[name, content]]));
+  return chooseHome(
+    known.view,
+    scheduler,
+    own,
+    all,
+    undefined,
+    new Map([[name, renderDefinition(definition)]]),
+  );
 }
 
 /** Returns the cluster's units and its scheduler, once these units are launched. */

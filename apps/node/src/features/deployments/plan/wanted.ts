@@ -1,15 +1,18 @@
-import type { ServiceUpdate, WantedService } from "@flotilla/client";
+import type { ServiceUpdate } from "@flotilla/client";
 import { formatDiagnostic, parseUnitName, type UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import type { Desired } from "../../../state/records.js";
 import { isClusterTimer } from "../../../state/runs/launch.js";
+import { containerFactsOf, factsOf } from "../../../state/units/definitions.js";
 import { mayBeUnitOf } from "../../../state/units/project-of-file.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ParsedUnit } from "../../../state/units/unit-models.js";
 import { instanceLike, isTimer, replicaOf, templateOf } from "./names.js";
 import { conditionsOf, DEFAULT_UPDATE, type ProjectState } from "./project-state.js";
+import type { DefinedService } from "./request.js";
 
 /** A service of a request. Only one that a rollback reads from a revision has the additional fields. */
-export interface RestoredService extends WantedService {
+export interface RestoredService extends DefinedService {
   /** It keeps the digests of its pins, and undoes an update that is in progress. */
   readonly isRestored?: boolean;
   /** The desired states of its instances and its timer, if not all are to run, as in a rollback with data. */
@@ -22,6 +25,8 @@ export interface Member {
   /** Its template, or its global unit. */
   readonly unit: string;
   readonly model: UnitModel;
+  /** Its `container_name`. */
+  readonly containerName?: string | undefined;
   readonly instances: readonly string[];
 }
 
@@ -42,14 +47,14 @@ export interface Wanted extends RestoredService {
   readonly jobVolumes?: readonly string[];
 }
 
-/** Reads a service's file. Throws NodeError if it is invalid, or not one of the project's. */
+/** Reads a service's definition. Throws NodeError if it is invalid, or not one of the project's. */
 export function readWanted(
   given: RestoredService,
   state: ProjectState,
   keptStopped: readonly string[] = [],
 ): Wanted {
-  const { unit, content, timer, update = DEFAULT_UPDATE } = given;
-  const { model, service, folder } = readFile(unit, content, state);
+  const { unit, definition, timer, update = DEFAULT_UPDATE } = given;
+  const { model, service, folder } = checkDefinition(definition, state);
   if (folder === undefined) checkUnitNames(given);
   else checkSingleUnit(given);
   checkTimer(given, service, state);
@@ -62,13 +67,14 @@ export function readWanted(
     ? autoscaledInstances(given, service, bounds, state)
     : given.instances;
 
-  const containers = model.pod?.containers ?? [{ model, content }];
-  const members = containers.map((container): Member => {
-    const { name } = container.model.name;
+  const members = containerFactsOf(definition).map((facts): Member => {
+    const name = facts.model?.name.name ?? unit;
+    const member = checkFacts(name, facts, state);
     return {
-      service: model.pod ? readFile(name, container.content, state).service : service,
+      service: member.service,
       unit: name,
-      model: container.model,
+      model: member.model,
+      containerName: facts.containerName,
       instances: instances.map((instance) => instanceLike(name, instance)),
     };
   });
@@ -82,7 +88,7 @@ export function readWanted(
 }
 
 /** Throws NodeError unless the service is a template with numbered instances, or a single unit. */
-function checkUnitNames({ unit, instances }: WantedService): void {
+function checkUnitNames({ unit, instances }: DefinedService): void {
   const isInstance = (name: string): boolean => {
     if (!unit.includes("@.")) return name === unit;
     return (replicaOf(name) ?? 0) > 0 && templateOf(name) === unit;
@@ -98,7 +104,7 @@ function checkUnitNames({ unit, instances }: WantedService): void {
 }
 
 /** Throws NodeError unless a unit is its own only instance, or a template without any. */
-function checkSingleUnit({ unit, instances }: WantedService): void {
+function checkSingleUnit({ unit, instances }: DefinedService): void {
   const expected = parseUnitName(unit).isTemplate ? [] : [unit];
   if (instances.join() === expected.join()) return;
   throw new NodeError("bad-request", `services: ${unit} cannot have these instances`, {
@@ -107,10 +113,10 @@ function checkSingleUnit({ unit, instances }: WantedService): void {
 }
 
 /** Throws NodeError if the given timer is another kind of unit, or belongs to another service. */
-function checkTimer({ timer }: WantedService, service: string, state: ProjectState): void {
+function checkTimer({ timer }: DefinedService, service: string, state: ProjectState): void {
   if (timer === undefined) return;
 
-  const owner = readFile(timer.unit, timer.content, state).service;
+  const owner = checkDefinition(timer.definition, state).service;
   if (owner === service && isTimer(timer.unit)) return;
   throw new NodeError("bad-request", `services: ${timer.unit} is not a timer of ${service}`);
 }
@@ -134,13 +140,19 @@ export function idleStateOf({ model }: Pick<Wanted, "model">): Desired {
   return isClusterTimer(model) ? "inactive" : "loaded";
 }
 
-/** Parses a file of a project. Throws NodeError `bad-unit` if it is invalid or not the project's. */
-export function readFile(
+/** Loads a definition. Throws NodeError `bad-unit` if it is invalid or not the project's. */
+export function checkDefinition(
+  definition: UnitDefinition,
+  state: Pick<ProjectState, "project">,
+): Pick<Wanted, "model" | "service" | "folder"> {
+  return checkFacts(definition.name, factsOf(definition), state);
+}
+
+function checkFacts(
   name: string,
-  content: string,
+  { model, compose, folder, diagnostics }: ParsedUnit,
   { project }: Pick<ProjectState, "project">,
 ): Pick<Wanted, "model" | "service" | "folder"> {
-  const { model, compose, folder, diagnostics } = parseUnit(name, content);
   if (model === undefined) {
     throw new NodeError("bad-unit", `${name} is not a valid unit`, {
       diagnostics: diagnostics.map((diagnostic) => formatDiagnostic(diagnostic)),
@@ -156,7 +168,7 @@ export function readFile(
 
 /** Returns an autoscaled service's instances: as many as it has or `--scale` asks for, within its bounds. */
 function autoscaledInstances(
-  { unit, instances, scaled }: WantedService,
+  { unit, instances, scaled }: DefinedService,
   service: string,
   { min = 1, max }: { readonly min?: number; readonly max: number },
   { units }: ProjectState,

@@ -1,14 +1,19 @@
-/** Rewrites the files of a rollback, so that it brings back neither an open path nor a removed user. */
-import { splitPins, withPins } from "@flotilla/client/internal";
+/** Transforms the definitions of a rollback, so that it brings back neither an open path nor a removed user. */
+import { isDeepStrictEqual } from "node:util";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
+import {
+  mapSettings,
+  type RouteSetting,
+  ruleOf,
+  type SettingOption,
+  type UnitDefinition,
+} from "@flotilla/units/internal";
 import { isOpenRedirect } from "../../../state/units/route-matching.js";
 import {
   buildRoutes,
-  claimsIn,
+  claimsOfDefinition,
   exposes,
   type Hold,
-  type IngressLine,
-  ingressLines,
   isProtected,
   type Route,
   routeFor,
@@ -17,9 +22,8 @@ import {
 } from "../../ingress/index.js";
 import type { RouteEntry } from "../../projects/index.js";
 
-interface UnitFile {
-  readonly unit: string;
-  readonly content: string;
+interface Service {
+  readonly definition: UnitDefinition;
 }
 
 /** A protected path that a revision lacks. */
@@ -29,31 +33,24 @@ interface MissingPath {
   readonly widerRoute: string;
 }
 
-const PROTECTION_WORD = /^"?(allow|basic-auth|forward-auth|auth-headers|sign-in)=/;
+const PROTECTION_OPTIONS = ["allow", "basic-auth", "forward-auth", "auth-headers", "sign-in"];
 
 /**
- * Gives the files of an earlier revision the protections that their paths have `today`. A protected
+ * Gives the services of an earlier revision the protections that their paths have `today`. A protected
  * path that the revision lacks becomes a route of the service that would get its requests. It is a
  * pure function.
  */
-export function keepProtection<File extends UnitFile>(
-  files: readonly File[],
+export function keepProtection<Restored extends Service>(
+  services: readonly Restored[],
   today: readonly Route[],
-): File[] {
-  const missing = findMissingPaths(routesIn(files), today);
+): Restored[] {
+  const missing = findMissingPaths(routesIn(services), today);
 
-  return files.map((file) => {
-    const { source, pins } = splitPins(file.content);
-    let text = source;
-    // Going backwards keeps the offsets of the remaining lines valid.
-    for (const line of ingressLines(source).reverse()) {
-      const values = protectedValues(line, today, missing);
-      if (values === undefined) continue;
-
-      const replacement = values.map((value) => `Ingress=${value}\n`).join("");
-      text = text.slice(0, line.start) + replacement + text.slice(line.end);
-    }
-    return text === source ? file : { ...file, content: withPins(text, pins) };
+  return services.map((service) => {
+    const definition = mapSettings(service.definition, (setting) =>
+      setting.type === "route" ? protectedRoutes(setting, today, missing) : setting,
+    );
+    return definition === service.definition ? service : { ...service, definition };
   });
 }
 
@@ -78,32 +75,26 @@ function findMissingPaths(restored: readonly Route[], today: readonly Route[]): 
   });
 }
 
-/**
- * Returns the values that replace a restored line: its own with today's protection, and one for each missing
- * path below it. Returns undefined if the line stays.
- */
-function protectedValues(
-  { words, rule }: IngressLine,
+/** Returns a restored route with today's protection, followed by one for each missing path below it. */
+function protectedRoutes(
+  route: RouteSetting,
   today: readonly Route[],
   missing: readonly MissingPath[],
-): string[] | undefined {
-  if (rule === undefined || rule.redirect !== undefined) return undefined;
+): RouteSetting[] {
+  const rule = ruleOf(route);
+  if (rule === undefined || rule.redirect !== undefined) return [route];
 
-  const todaysRule = routeFor(today, rule)?.rule;
-  const protection = protectionWords({ ...rule, ...todaysRule });
-  const isUnchanged = protection.join() === protectionWords(rule).join();
-  const pathsBelow = missing.filter(({ widerRoute }) => widerRoute === routeName(rule));
-  if (isUnchanged && pathsBelow.length === 0) return undefined;
-
-  const otherWords = words.filter((word) => !PROTECTION_WORD.test(word));
-  const ownWords = isUnchanged ? words : [...otherWords, ...protection];
-  const added = pathsBelow.map((path) => narrowerLine(otherWords, rule, path.rule));
-  return [ownWords.join(" "), ...added];
+  const todaysRule = { ...rule, ...routeFor(today, rule)?.rule };
+  const isUnchanged = isDeepStrictEqual(protectionOptions(todaysRule), protectionOptions(rule));
+  const below = missing
+    .filter(({ widerRoute }) => widerRoute === routeName(rule))
+    .map((path) => narrowerRoute(route, { ...rule, ...path.rule }));
+  return [isUnchanged ? route : withProtection(route, todaysRule), ...below];
 }
 
-/** Returns the routes that some unit files declare. */
-export function routesIn(files: readonly UnitFile[]): readonly Route[] {
-  return buildRoutes(files.flatMap(({ unit, content }) => claimsIn(unit, content))).routes;
+/** Returns the routes that some services declare. */
+export function routesIn(services: readonly Service[]): readonly Route[] {
+  return buildRoutes(services.flatMap(({ definition }) => claimsOfDefinition(definition))).routes;
 }
 
 /**
@@ -137,23 +128,33 @@ export function formerRoutes(
 }
 
 /** Returns the rules that {@link keepProtection} has written. */
-export function keptRoutes(given: readonly UnitFile[], kept: readonly UnitFile[]): IngressRule[] {
-  const rulesIn = (files: readonly UnitFile[]): IngressRule[] =>
-    files.flatMap(({ unit, content }) => claimsIn(unit, content)).map(({ rule }) => rule);
-  const textOf = (rule: IngressRule): string => `${routeName(rule)} ${protectionWords(rule)}`;
-  const before = new Set(rulesIn(given).map(textOf));
-  return rulesIn(kept).filter((rule) => isProtected(rule) && !before.has(textOf(rule)));
+export function keptRoutes(given: readonly Service[], kept: readonly Service[]): IngressRule[] {
+  const rulesIn = (services: readonly Service[]): IngressRule[] =>
+    services.flatMap(({ definition }) => claimsOfDefinition(definition)).map(({ rule }) => rule);
+  const keyOf = (rule: IngressRule): string =>
+    JSON.stringify([routeName(rule), protectionOptions(rule)]);
+  const before = new Set(rulesIn(given).map(keyOf));
+  return rulesIn(kept).filter((rule) => isProtected(rule) && !before.has(keyOf(rule)));
 }
 
-/** Returns a copy of a wider route's line, with the address and the protection of `rule`. */
-function narrowerLine(words: readonly string[], wider: IngressRule, rule: IngressRule): string {
-  const address = rule.path === "/" ? rule.host : rule.host + rule.path;
-  const options = words.slice(1).filter((word) => !/^"?strip=/.test(word));
-  return [address, ...options, ...protectionWords({ ...wider, ...rule })].join(" ");
+/** Returns a copy of a wider route, with the address and the protection of `rule`. */
+function narrowerRoute(wider: RouteSetting, rule: IngressRule): RouteSetting {
+  const options = wider.options.filter(({ name }) => name !== "strip");
+  const path = rule.path === "/" ? "" : rule.path;
+  return withProtection({ ...wider, host: rule.host, path, options }, rule);
 }
 
-/** Returns a rule's protection as options of `Ingress=`. */
-function protectionWords({ allow, basicAuth, forwardAuth: auth }: IngressOptions): string[] {
+function withProtection(route: RouteSetting, rule: IngressOptions): RouteSetting {
+  const others = route.options.filter(({ name }) => !PROTECTION_OPTIONS.includes(name));
+  return { ...route, options: [...others, ...protectionOptions(rule)] };
+}
+
+/** Returns a rule's protection as the options of a route. */
+function protectionOptions({
+  allow,
+  basicAuth,
+  forwardAuth: auth,
+}: IngressOptions): SettingOption[] {
   const options = {
     "basic-auth": basicAuth,
     // An empty list admits nobody. It is written as `::`, an address that no client has.
@@ -162,5 +163,5 @@ function protectionWords({ allow, basicAuth, forwardAuth: auth }: IngressOptions
     "auth-headers": auth?.headers.join(),
     "sign-in": auth?.signIn,
   };
-  return Object.entries(options).flatMap(([name, value]) => (value ? `${name}=${value}` : []));
+  return Object.entries(options).flatMap(([name, value]) => (value ? { name, value } : []));
 }

@@ -1,74 +1,69 @@
-/** Rewrites the files of a rollback, so that it changes no standby, snapshots or backups of data. */
-import { splitPins, withPins } from "@flotilla/client/internal";
+/** Transforms the definitions of a rollback, so that it changes no standby, snapshots or backups of data. */
+import { isDeepStrictEqual } from "node:util";
+import { parseBoolean } from "@flotilla/units";
 import {
-  addAssignment,
-  parseBoolean,
-  parseUnitFile,
-  removeAssignment,
-  serviceNameOf,
-  type UnitModel,
-} from "@flotilla/units";
-import {
-  podContainerFiles,
-  withoutPodContainers,
-  withPodContainers,
+  addSetting,
+  containersIn,
+  formatSetting,
+  mapSettings,
+  type PolicySetting,
+  policyOf,
+  type Setting,
+  type SettingOption,
+  sourceOf,
+  type UnitDefinition,
 } from "@flotilla/units/internal";
 import { expandDirectory } from "../../../state/data/system-directories.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
-import type { NamedFile } from "../../../state/units/unit-resolver.js";
 
-const SECTION = "X-Flotilla";
-const KEY = "VolumePolicy";
+interface Defined {
+  readonly definition: UnitDefinition;
+}
 
-/** The file of a container, or a pod's own. */
+/** A container, or a pod without its containers. */
 interface Part {
   readonly unit: string;
-  readonly text: string;
-  readonly model: UnitModel | undefined;
+  /** Its file, if it is in a pod. */
+  readonly container: string | undefined;
+  readonly policies: readonly PolicySetting[];
   /** The subpaths at which it mounts each volume or path, in order. */
   readonly mounts: ReadonlyMap<string, readonly string[]>;
 }
 
 /**
- * Gives the files of an earlier revision the `VolumePolicy=` lines that their containers have in the files
- * of `today`. Data without such a line keeps its earlier one, apart from an opt-out of backups. It is a
- * pure function.
+ * Gives the units of an earlier revision the volume policies that their containers have `today`. Data without
+ * one keeps its earlier policy, apart from an opt-out of backups. It is a pure function.
  */
-export function keepVolumePolicies<File extends NamedFile>(
-  files: readonly File[],
-  today: readonly NamedFile[],
-): File[] {
+export function keepVolumePolicies<Unit extends Defined>(
+  units: readonly Unit[],
+  today: readonly Defined[],
+): Unit[] {
   const present = today.flatMap(partsOf);
-  const handedOver = standbysOfLeaving(present, files.flatMap(partsOf));
+  const handedOver = standbysOfLeaving(present, units.flatMap(partsOf));
 
-  return files.map((file) => {
-    const parts = partsOf(file);
-    const [own = "", ...members] = parts.map((part) => {
-      const now = present.find(({ unit }) => unit === part.unit);
-      return withPolicies(part, now, handedOver);
-    });
-    if ([own, ...members].every((text, index) => text === parts[index]?.text)) return file;
+  return units.map((unit) => {
+    let { definition } = unit;
+    for (const part of partsOf(unit)) {
+      const now = present.find((other) => other.unit === part.unit);
+      const policies = policiesFor(part, now, handedOver);
+      if (isDeepStrictEqual(policies, part.policies)) continue;
+      definition = withPolicies(definition, part, policies);
+    }
+    if (definition === unit.definition) return unit;
 
-    const { source, pins } = splitPins(file.content);
-    const containers = podContainerFiles(parseUnitFile(source)).map(({ file }, index) => ({
-      file,
-      content: members[index] ?? "",
-    }));
-    const text = containers.length > 0 ? withPodContainers(own, containers) : own;
-    return { ...file, content: withPins(text, pins) };
+    // A service that differed only in its policies then has nothing to deploy.
+    const same = today.find((other) => hasSameSettings(other.definition, definition));
+    const { sections } = same?.definition ?? definition;
+    return { ...unit, definition: { ...definition, sections } };
   });
 }
 
-function partsOf({ name, content }: NamedFile): Part[] {
-  const { model } = parseUnit(name, content);
-  const file = parseUnitFile(splitPins(content).source);
-  const members = podContainerFiles(file).map((member) => ({
-    unit: serviceNameOf(member.file),
-    text: member.content,
-  }));
+function partsOf({ definition }: Defined): Part[] {
+  const { model } = factsOf(definition);
+  const files = [[undefined, definition] as const, ...containersIn(definition)];
 
-  return [{ unit: name, text: withoutPodContainers(file) }, ...members].map(({ unit, text }) => {
+  return files.map(([container, { name: unit }]) => {
     const own = model && withContainers(model).find((other) => other.name.name === unit);
     // A pod's container may name a volume of the pod.
     const sections = [own?.container, model?.pod].flatMap((section) => section ?? []);
@@ -79,93 +74,109 @@ function partsOf({ name, content }: NamedFile): Part[] {
     for (const { source } of sections.flatMap(({ binds }) => binds)) {
       mounts.set(expandDirectory(source), [""]);
     }
-    return { unit, text, model: own, mounts };
+    return { unit, container, policies: policiesIn(definition, container), mounts };
   });
 }
 
-/** Returns, by volume, a line for each standby whose containers will no longer mount its volume. */
+/** Returns the policies of a part. An empty `VolumePolicy=` resets the list. */
+function policiesIn({ sections }: UnitDefinition, container: string | undefined): PolicySetting[] {
+  const settings = sections
+    .filter((section) => section.container === container)
+    .flatMap(({ entries }) => entries.flatMap(({ setting }) => setting ?? []));
+  const effective = settings.slice(settings.findLastIndex(isReset) + 1);
+  return effective.filter((setting) => setting.type === "policy");
+}
+
+function isReset(setting: Setting): boolean {
+  return setting.type === "other" && setting.key === "VolumePolicy";
+}
+
+/** Returns, by volume, a policy for each standby whose containers will no longer mount its volume. */
 function standbysOfLeaving(
   present: readonly Part[],
   restored: readonly Part[],
-): Map<string, string> {
-  const asked = present.flatMap(({ unit, model }) =>
-    (model?.flotilla.volumePolicies ?? []).flatMap(({ volume, standby }) =>
-      standby ? { unit, volume, ...standby } : [],
-    ),
+): Map<string, PolicySetting> {
+  const asked = present.flatMap(({ unit, policies }) =>
+    policies.flatMap((setting) => {
+      const { standby } = policyOf(setting) ?? {};
+      return standby ? { unit, volume: sourceOf(setting), ...standby } : [];
+    }),
   );
   const stays = ({ unit, volume }: (typeof asked)[number]): boolean =>
     restored.some((part) => part.unit === unit && part.mounts.has(volume));
   const staying = asked.filter(stays).map(({ volume }) => volume);
+
+  const leaving = asked.filter(({ volume }) => !staying.includes(volume));
   return new Map(
-    asked
-      .filter(({ volume }) => !staying.includes(volume))
-      .map(({ volume, maxLossMs }) => [volume, `${volume} max-loss=${maxLossMs}ms`]),
+    leaving.map(({ volume, maxLossMs }) => {
+      const options = [{ name: "max-loss", value: `${maxLossMs}ms` }];
+      return [volume, { type: "policy", source: volume, options }];
+    }),
   );
 }
 
-/** Returns the text of a restored part with the lines that it is to have. `now` is that part today. */
-function withPolicies(
+/** Returns the policies that a restored part is to have. `now` is that part today. */
+function policiesFor(
   part: Part,
   now: Part | undefined,
-  handedOver: ReadonlyMap<string, string>,
-): string {
-  const earlier = linesOf(part.text);
+  handedOver: ReadonlyMap<string, PolicySetting>,
+): PolicySetting[] {
   const shared = [...part.mounts.keys()].filter((data) => now?.mounts.has(data));
-  const today = linesOf(now?.text ?? "").filter((line) => shared.includes(dataOf(line)));
+  const today = (now?.policies ?? []).filter((policy) => shared.includes(sourceOf(policy)));
 
-  const restored = earlier
-    .filter((line) => !today.some((other) => dataOf(other) === dataOf(line)))
-    .map((line) => (shared.includes(dataOf(line)) ? withoutOptOut(line) : line));
+  const restored = part.policies
+    .filter((policy) => !today.some((other) => sourceOf(other) === sourceOf(policy)))
+    .map((policy) => (shared.includes(sourceOf(policy)) ? withoutOptOut(policy) : policy));
   // The opt-out of one subpath must not reach another.
   const hasSameMounts = (data: string): boolean =>
-    `${part.mounts.get(data)}` === `${now?.mounts.get(data)}`;
-  const kept = today.map((line) => (hasSameMounts(dataOf(line)) ? line : withoutOptOut(line)));
-  const added = [...handedOver].flatMap(([data, line]) => (part.mounts.has(data) ? line : []));
-
-  // A line without options only keeps the place of a mount among those that have some.
-  const all = [...restored, ...kept, ...added];
-  const lines = all.filter((line) =>
-    all.some((other) => dataOf(other) === dataOf(line) && wordsOf(other).length > 1),
+    isDeepStrictEqual(part.mounts.get(data), now?.mounts.get(data));
+  const kept = today.map((policy) =>
+    hasSameMounts(sourceOf(policy)) ? policy : withoutOptOut(policy),
   );
-  if (`${lines}` === `${earlier}`) return part.text;
+  const added = [...handedOver].flatMap(([data, policy]) => (part.mounts.has(data) ? policy : []));
 
-  let file = removeAssignment(parseUnitFile(part.text), SECTION, KEY);
-  for (const line of lines) file = addAssignment(file, SECTION, KEY, line);
-  // A service that differed only in these lines then has nothing to deploy.
-  return now && settingsOf(now.text) === settingsOf(file.text) ? now.text : file.text;
+  // A policy without options only keeps the place of a mount among those that have some.
+  const all = [...restored, ...kept, ...added];
+  return all.filter((policy) =>
+    all.some((other) => sourceOf(other) === sourceOf(policy) && other.options.length > 0),
+  );
 }
 
-/** Returns the values of a file's `VolumePolicy=` lines. An empty one resets the list. */
-function linesOf(text: string): string[] {
-  const values = parseUnitFile(text).values(SECTION, KEY);
-  return values.slice(values.lastIndexOf("") + 1);
+/** Replaces the policies of a part. The new ones take the place of its last, if it has any. */
+function withPolicies(
+  definition: UnitDefinition,
+  part: Part,
+  policies: readonly PolicySetting[],
+): UnitDefinition {
+  const { container } = part;
+  const last = part.policies.at(-1);
+  let result = mapSettings(definition, (setting, place) => {
+    if (setting === last) return policies;
+    return setting.type === "policy" && place.container === container ? [] : setting;
+  });
+  for (const policy of last ? [] : policies) {
+    result = addSetting(result, { section: "X-Flotilla", container }, policy);
+  }
+  return result;
 }
 
-function wordsOf(line: string): string[] {
-  return line.match(/(?:"(?:\\.|[^"\\])*"|'[^']*'|\S)+/g) ?? [];
+function withoutOptOut(policy: PolicySetting): PolicySetting {
+  const isOptOut = ({ name, value = "" }: SettingOption): boolean =>
+    name === "backup" && (value === "none" || parseBoolean(value) === false);
+  return { ...policy, options: policy.options.filter((option) => !isOptOut(option)) };
 }
 
-/** Returns the volume or path that a line is for. */
-function dataOf(line: string): string {
-  const [word = ""] = wordsOf(line);
-  const name = word.replaceAll('"', "").replaceAll("%%", "%");
-  return name.startsWith("/") ? name : name.replace(/\.volume$/, "");
-}
-
-function withoutOptOut(line: string): string {
-  const isOptOut = (word: string): boolean => {
-    const [, method = ""] = /^backup=(.*)/.exec(word.replaceAll('"', "")) ?? [];
-    return method === "none" || parseBoolean(method) === false;
+/** Tells whether two definitions of a unit differ only in their layout. */
+function hasSameSettings(a: UnitDefinition, b: UnitDefinition): boolean {
+  const valuesByKey = ({ sections }: UnitDefinition): Map<string, string[]> => {
+    const values = new Map<string, string[]>();
+    for (const { container = "", section, entries } of sections) {
+      for (const setting of entries.flatMap((entry) => entry.setting ?? [])) {
+        const [key, value] = formatSetting(setting);
+        values.getOrInsert(`${container} ${section}.${key}`, []).push(value);
+      }
+    }
+    return values;
   };
-  const words = wordsOf(line);
-  return words.some(isOptOut) ? words.filter((word) => !isOptOut(word)).join(" ") : line;
-}
-
-/** Returns a text that is equal for files which differ only in their layout. */
-function settingsOf(text: string): string {
-  const assignments = parseUnitFile(text).assignments.map(({ section, key, value }) => ({
-    key: `${section}.${key}`,
-    value,
-  }));
-  return JSON.stringify(assignments.toSorted((a, b) => a.key.localeCompare(b.key)));
+  return a.name === b.name && isDeepStrictEqual(valuesByKey(a), valuesByKey(b));
 }

@@ -6,8 +6,7 @@ import type { Consequence, ProtectionChange } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { volumesOf } from "../../../state/placement/ties.js";
-import type { ParsedUnit } from "../../../state/units/unit-models.js";
-import { unitHash } from "../../../state/writes/registry.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import {
@@ -42,17 +41,15 @@ export async function reviewData(
 
   const { project } = state;
   const reading = await loadDeclaration(project, source);
-  const written = Object.entries(program.files).map(([name, content]) => ({ name, content }));
+  const written = Object.entries(program.files).map(([name, definition]) => ({ name, definition }));
   const touched = new Set([...destroyedUnits(program), ...Object.keys(program.files)]);
   if (touched.size === 0 && !changesDeclaration(statement, reading)) return planned;
 
   // Work out the project's files and its declaration after the deployment.
   const staying = deployedGroups(project, source).filter(({ name }) => !touched.has(name));
   const files = [...staying, ...written].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const parse = ({ name, content }: (typeof files)[number]): ParsedUnit =>
-    source.models.get(name, { content, hash: unitHash(content) });
-  const models = files.flatMap((file) => parse(file).model ?? []);
-  const next = declarationAfter(statement, importServices(project, files, parse), reading);
+  const models = files.flatMap(({ definition }) => factsOf(definition).model ?? []);
+  const next = declarationAfter(statement, importServices(project, files), reading);
 
   const protection = [
     ...standbyChanges(models, planned, source),

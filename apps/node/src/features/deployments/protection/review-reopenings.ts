@@ -1,5 +1,6 @@
 /** Reviews the deployments that bring an earlier version back: a rollback, or a start after a cluster's restore. */
 import type { Consequence, Warning } from "@flotilla/client";
+import { namedFileOf } from "../../../state/units/definitions.js";
 import { mayStart, type NamedFile } from "../../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
@@ -94,7 +95,7 @@ function startingFiles({ tasks, files }: Program, view: ClusterView): NamedFile[
     const content = view.units.get(name)?.value.content;
     return content === undefined || fileFor(files, name) !== undefined ? [] : { name, content };
   });
-  const written = Object.entries(files).map(([name, content]) => ({ name, content }));
+  const written = Object.values(files).map(namedFileOf);
   return [...written, ...stored];
 }
 
@@ -111,5 +112,5 @@ function presentExposures({ project, view, declaration, revisions }: PresentAcce
 }
 
 function exposuresIn({ groups }: StoredRevision): Exposure[] {
-  return groups.flatMap((group) => exposureOf(group) ?? []);
+  return groups.flatMap(({ definition }) => exposureOf(namedFileOf(definition)) ?? []);
 }

@@ -1,4 +1,5 @@
 import { uploadConsequences } from "../../../state/data/upload-replicas.js";
+import { fileOf } from "../../../state/units/definitions.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { templateOf } from "../plan/names.js";
 import { withConsequences } from "../plan/with-consequences.js";
@@ -15,7 +16,8 @@ export function reviewReplicas(planned: Planned, view: ClusterView): Planned {
     if (changed === undefined || action === "remove") return [];
 
     const template = templateOf(changed);
-    const content = program.files[template] ?? view.units.get(template)?.value.content ?? "";
+    const written = program.files[template];
+    const { content = "" } = written ? fileOf(written) : (view.units.get(template)?.value ?? {});
     const before = [...new Set(instances).difference(new Set(add)), ...remove];
     return uploadConsequences({ template, content, before, after: instances }, view);
   });

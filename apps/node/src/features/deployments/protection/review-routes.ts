@@ -6,7 +6,7 @@ import {
   buildRoutes,
   byMatchingOrder,
   type Claim,
-  claimsIn,
+  claimsOfDefinition,
   compareRoutes,
   exposes,
   type Hold,
@@ -158,8 +158,8 @@ function isServedByWiderRoute(rule: IngressRule, routes: readonly Route[]): bool
 
 /** Returns the claims in a program's files. These do not yet say whether their project is a copy. */
 export function claimsOfFiles(files: Program["files"], copyOf: string | undefined): Claim[] {
-  return Object.entries(files)
-    .flatMap(([name, content]) => claimsIn(name, content))
+  return Object.values(files)
+    .flatMap(claimsOfDefinition)
     .map((claim) => ({ ...claim, copyOf }));
 }
 

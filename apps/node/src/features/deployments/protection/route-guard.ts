@@ -2,11 +2,12 @@ import type { Consequence, Warning } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
 import type { IngressRule } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { namedFileOf } from "../../../state/units/definitions.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   byMatchingOrder,
   ClusterRoutes,
-  claimsIn,
+  claimsOfDefinition,
   exposes,
   type FileChange,
   type Hold,
@@ -235,10 +236,10 @@ export class RouteGuard {
   /** Returns the files that a request deploys. With `--no-recreate`, a deployed service keeps its own. */
   #filesOf(request: PlanRequest): FileChange[] {
     if (request.action !== "up" && request.action !== "rollback") return [];
-    return request.services.flatMap(({ unit: name, content, recreate }) => {
+    return request.services.flatMap(({ unit: name, definition, recreate }) => {
       const replaces = this.#options.view.units.get(name)?.value.content;
       if (recreate === "never" && replaces !== undefined) return [];
-      return { name, content, replaces, isRestored: request.action === "rollback" };
+      return { ...namedFileOf(definition), replaces, isRestored: request.action === "rollback" };
     });
   }
 
@@ -267,7 +268,7 @@ function statedRoutes(request: PlanRequest): string[] {
   // With `--no-recreate`, a deployed service keeps its file, whatever the request says.
   return request.services
     .filter(({ recreate }) => recreate !== "never")
-    .flatMap(({ unit, content }) => claimsIn(unit, content))
+    .flatMap(({ definition }) => claimsOfDefinition(definition))
     .map(({ rule }) => routeName(rule));
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
-import { decodeProgram, encodeProgram } from "../plan/stored-put.js";
+import { decodeProgram, encodeProgram } from "../plan/stored-program.js";
 import type { DeploymentRecord } from "../records.js";
 import { DeploymentQueue } from "./queue.js";
 import { isUndoable } from "./undoable.js";

@@ -1,6 +1,6 @@
 /** Decides how much of a failed `up --atomic` a rollback may undo. */
 import type { KeptService } from "@flotilla/client";
-import { unitHash } from "../../../state/writes/registry.js";
+import { fileOf } from "../../../state/units/definitions.js";
 import {
   deployedUnit,
   type ServiceSpec,
@@ -72,8 +72,8 @@ function unitOf(name: string, declared: readonly ServiceSpec[]): string {
   return spec ? deployedUnit(spec) : "";
 }
 
-function versionsOf({ units, content }: UnitGroup): Version[] {
-  const file = { hash: unitHash(content), content };
+function versionsOf({ units, definition }: UnitGroup): Version[] {
+  const file = fileOf(definition);
   return Object.keys(units).map((unit) => ({ unit, file }));
 }
 

@@ -7,6 +7,7 @@ import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitModel } from "@flotilla/units";
 import type { UnitRecord } from "../../../state/records.js";
 import { recordedRunOf } from "../../../state/runs/run-record.js";
+import { definitionOfUnit } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
 import {
   below,
@@ -17,7 +18,7 @@ import {
   relationOf,
 } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
-import { pinnedImages } from "../../images/index.js";
+import { imagesIn } from "../../images/index.js";
 import { anonymousName, keptCopies } from "../../volumes/index.js";
 
 export type Known = Pick<FeatureContext, "view" | "models">;
@@ -129,7 +130,7 @@ function containersOf({ unit, file }: Version, map: DataMap, known: Known): Cont
   const { model } = known.models.get(unit, file);
   if (model === undefined) return [];
 
-  const digests = pinnedImages(file.content);
+  const digests = imagesIn(definitionOfUnit(unit, file, known.models).pins);
   const ofPod = model.pod ? mountsOf(model, map, known) : [];
   return withContainers(model).flatMap((member) => {
     if (member.container === undefined) return [];

@@ -1,8 +1,8 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { unitHash } from "../../../state/writes/registry.js";
 import { destroyedUnits, type Program, type Step, type Task } from "../plan/program.js";
 import type { TaskRecord } from "../records.js";
 import { mayHaveRun } from "./may-have-run.js";
@@ -61,9 +61,9 @@ export function wayBackHint(project: string): string {
 /** Returns the files that steps give to units. */
 function writtenBy(steps: readonly Step[], files: Program["files"], view: ClusterView): Version[] {
   const versions = (units: readonly string[], key: string | undefined): Version[] => {
-    const content = key === undefined ? undefined : files[key];
-    if (content === undefined) return [];
-    const file = { hash: unitHash(content), content };
+    const definition = key === undefined ? undefined : files[key];
+    if (definition === undefined) return [];
+    const file = fileOf(definition);
     return units.filter((unit) => !unit.includes("@.")).map((unit) => ({ unit, file }));
   };
   return steps.flatMap((step) => {

@@ -1,6 +1,7 @@
 // A model of the rule that a rollback after a failed `up` removes no version that works.
 // SEED=N repeats one sequence, and SEEDS=N runs more.
 import { randomUUID } from "node:crypto";
+import { renderDefinition } from "@flotilla/units/internal";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
@@ -129,8 +130,8 @@ it.for(seeds)("leaves each service at its last good version (seed %i)", async (s
       continue;
     }
     const running = NAMES.map((name) => {
-      const { content, containers } = world.reader.unit("shop", `shop-${name}@1.service`);
-      return `${name} ${/V=(\d+)/.exec(content)[1]} ${containers[0].status}`;
+      const { definition, containers } = world.reader.unit("shop", `shop-${name}@1.service`);
+      return `${name} ${/V=(\d+)/.exec(renderDefinition(definition))[1]} ${containers[0].status}`;
     });
     const expected = NAMES.map((name) => `${name} ${good[name]} healthy`);
     expect(running, history.join(", ")).toEqual(expected);

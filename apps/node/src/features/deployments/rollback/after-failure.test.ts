@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { renderDefinition } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import {
   ADMIN,
@@ -16,7 +17,10 @@ const rollback = (world) => world.deploy({ action: "rollback" });
 function versions(world) {
   const containers = world.reader.units("shop").filter(({ role }) => role === "container");
   return Object.fromEntries(
-    containers.map((unit) => [unit.service, Number(/V=(\d+)/.exec(unit.content)[1])]),
+    containers.map((unit) => [
+      unit.service,
+      Number(/V=(\d+)/.exec(renderDefinition(unit.definition))[1]),
+    ]),
   );
 }
 

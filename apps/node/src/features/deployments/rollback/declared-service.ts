@@ -1,25 +1,26 @@
-import type { ServiceUpdate, WantedService } from "@flotilla/client";
+import type { ServiceUpdate } from "@flotilla/client";
 import { isSchedule, serviceOfFolderUnit } from "@flotilla/internal/compose";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ProjectSettings, ServiceSettings, UnitGroup } from "../../projects/index.js";
 import { isTimer } from "../plan/names.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
+import type { DefinedService } from "../plan/request.js";
 
 const JOB_DEADLINE_MS = 3_600_000;
 
 /**
  * Returns the request for a service that an `up` of its declaration would make. Rollbacks and automatic
- * updates have no Compose file. The files keep their pins.
+ * updates have no Compose file. The definitions keep their pins.
  */
 export function declaredService(
   group: UnitGroup,
   groups: readonly UnitGroup[],
   settings: ProjectSettings["services"],
   view: ClusterView,
-): WantedService & { readonly update: ServiceUpdate } {
-  const { name, service, content, units } = group;
+): DefinedService & { readonly update: ServiceUpdate } {
+  const { name, service, definition, units } = group;
   const timer = groups.find(
     (other) => other.service === service && isSchedule(other.name, service),
   );
@@ -28,10 +29,10 @@ export function declaredService(
   return {
     ...rest,
     unit: name,
-    content,
+    definition,
     instances: Object.keys(units),
     update,
-    ...(timer && { timer: { unit: timer.name, content: timer.content } }),
+    ...(timer && { timer: { unit: timer.name, definition: timer.definition } }),
   };
 }
 
@@ -40,12 +41,12 @@ export function declaredService(
  * on demand if only a timer launches it, or nothing does.
  */
 function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): ServiceSettings {
-  const { name, content, units } = group;
-  const { folder, model } = parseUnit(name, content);
+  const { name, definition, units } = group;
+  const { folder, model } = factsOf(definition);
   if (folder === undefined || model?.name.isTemplate) return {};
 
   const timers = groups.filter((other) => isTimer(other.name));
-  const timed = timers.map((timer) => parseUnit(timer.name, timer.content).model?.timer?.unit);
+  const timed = timers.map((timer) => factsOf(timer.definition).model?.timer?.unit);
   const members = (model?.pod?.containers ?? []).map((container) => container.model);
   const optional = members.filter(({ container }) => container?.pod?.startsWithPod === false);
   return {
@@ -58,10 +59,10 @@ function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): Servic
  * Estimates the update settings of a service whose stored settings have no `update`. The pace
  * is that of its last rollout, and the time limit covers its health checks.
  */
-function guessedUpdate({ name, content }: UnitGroup, view: ClusterView): ServiceUpdate {
+function guessedUpdate({ name, definition }: UnitGroup, view: ClusterView): ServiceUpdate {
   const { atOnce = 1, surge = false } = view.rollouts.get(name)?.value.strategy ?? {};
 
-  const { model } = parseUnit(name, content);
+  const { model } = factsOf(definition);
   const models = (model ? withContainers(model) : []).filter(({ pod }) => pod === undefined);
   const checks = models.map(({ container }) => container?.health);
   const checksMs = checks.map(

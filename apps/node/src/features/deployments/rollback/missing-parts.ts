@@ -1,6 +1,5 @@
-import { splitPins } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   inNamespace,
@@ -61,8 +60,8 @@ function missingParts(
   return missing.map((part) => `${group.service}: the ${part} no longer exists`);
 }
 
-function missingPinned({ content }: UnitGroup, { view }: Source): string[] {
-  return Object.entries(splitPins(content).pins).flatMap(([key, version]) => {
+function missingPinned({ definition }: UnitGroup, { view }: Source): string[] {
+  return Object.entries(definition.pins).flatMap(([key, version]) => {
     const [kind, reference] = key.split(/:(.*)/);
     if (kind === "image") {
       return view.records.image.has(version) ? [] : `image ${reference}@${version}`;
@@ -87,7 +86,7 @@ function missingVolumes(
       ownership.mayUse(project, "volume", volume) ||
       ownership.project(project)?.external?.includes(`volume/${volume}`) === true);
 
-  const { model } = parseUnit(group.name, group.content);
+  const { model } = factsOf(group.definition);
   const resources = model ? resourcesOf(model) : [];
   return resources
     .filter(({ kind, name }) => kind === "volume" && volumes.includes(name) && !isThere(name))

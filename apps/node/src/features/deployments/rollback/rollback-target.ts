@@ -1,6 +1,7 @@
 import type { Warning } from "@flotilla/client";
-import { harmless, type Pins, splitPins, withPins } from "@flotilla/client/internal";
+import { harmless, type Pins } from "@flotilla/client/internal";
 import { isSchedule } from "@flotilla/internal/compose";
+import { repin, type UnitDefinition } from "@flotilla/units/internal";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
 import {
@@ -68,7 +69,7 @@ export function rollbackTarget(
   const spec = specOf(project, revision, options);
   const kept = exceptInSharedPods(scope.keeps ?? [], spec).map(({ service }) => service);
   const restored = groups.filter(({ service }) => !kept.includes(service));
-  const images = tagsIn(restored.map(({ content }) => content));
+  const images = tagsIn(restored.map(({ definition }) => definition));
 
   // An unselected service is not started. It is skipped too, unless its pod has a selected one.
   const inactive = leftAlone(state, revision, scope, options);
@@ -99,7 +100,7 @@ export function rollbackTarget(
     const isIdle = idleUnits.includes(group.name);
     return {
       ...declaredService(group, groups, settings, options.view),
-      content: repinned(group.content, options),
+      definition: repinned(group.definition, options),
       isRestored: true,
       ...(scope.data && { desired: storedStates(group, groups, isIdle) }),
     };
@@ -223,15 +224,15 @@ function storedStates(
 }
 
 /**
- * Pins each secret and config file of a unit file to its current version. That changes only external
+ * Pins each secret and config file of a definition to its current version. That changes only external
  * ones, because Compose gives each value of its own a new name.
  */
-function repinned(content: string, { view }: RollbackOptions): string {
+function repinned(definition: UnitDefinition, { view }: RollbackOptions): UnitDefinition {
   const pins: Pins = Object.fromEntries(
-    Object.entries(splitPins(content).pins).map(([reference, version]) => [
+    Object.entries(definition.pins).map(([reference, version]) => [
       reference,
       currentVersion(view, reference) ?? version,
     ]),
   );
-  return withPins(content, pins);
+  return repin(definition, pins);
 }

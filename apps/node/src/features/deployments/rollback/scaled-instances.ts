@@ -1,5 +1,5 @@
 import { parseUnitName } from "@flotilla/units";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import type { UnitGroup } from "../../projects/index.js";
 
 /**
@@ -19,11 +19,11 @@ export function withPresentInstances(
     .filter((group) => isScaled(group) && !kept.some(({ name }) => name === group.name))
     .flatMap((group) => {
       const template = templateOf(group, groups);
-      return template ? { ...group, content: template.content } : [];
+      return template ? { ...group, definition: { ...template.definition, name: group.name } } : [];
     });
   return [...kept, ...present];
 }
 
-function isScaled({ name, content }: UnitGroup): boolean {
-  return parseUnit(name, content).isScaled === true;
+function isScaled({ definition }: UnitGroup): boolean {
+  return factsOf(definition).isScaled === true;
 }

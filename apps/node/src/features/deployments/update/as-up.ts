@@ -1,14 +1,16 @@
 /** An update is an `up` whose services come from the project's declaration, and not from files. */
 
-import type { ImageUpdate, WantedService, Warning } from "@flotilla/client";
-import { harmless, withPins } from "@flotilla/client/internal";
+import type { ImageUpdate, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
+import { repin } from "@flotilla/units/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
-import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
-import { displayName, pinnedImages, type TagDigests } from "../../images/index.js";
+import { CONFINED_PIN } from "../../../state/capabilities/confined.js";
+import { isConfinedDefinition } from "../../../state/units/definitions.js";
+import { displayName, imagesIn, type TagDigests } from "../../images/index.js";
 import { declarationOf, settingsOf, type UnitGroup } from "../../projects/index.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
-import type { UnattendedUp, Update } from "../plan/request.js";
+import type { DefinedService, UnattendedUp, Update } from "../plan/request.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
 import { servicesToUpdate, usesOneOf } from "./services.js";
@@ -45,17 +47,19 @@ export function updateAsUp(
   const idleUnits = idle.flatMap(({ group, units }) => [...Object.keys(group.units), ...units]);
 
   // An admin's update must not lift the confinement of a limited caller's service.
-  const confined = groups.filter(({ content }) => isConfined(content)).map(({ name }) => name);
+  const confined = groups
+    .filter(({ definition }) => isConfinedDefinition(definition))
+    .map(({ name }) => name);
   const services = [...updated, ...resting, ...dependants].map((service) => {
     if (caller.project !== undefined || !confined.includes(service.unit)) return service;
-    return { ...service, content: withPins(service.content, { [CONFINED_PIN]: "required" }) };
+    return { ...service, definition: repin(service.definition, { [CONFINED_PIN]: "required" }) };
   });
 
   const involved = groups.filter(({ name }) => services.some(({ unit }) => unit === name));
 
   // A pod is replaced whole, and its other containers keep their images.
   const users = [...targets.flatMap(({ running }) => running), ...idle];
-  const keptImages = users.flatMap(({ group }) => [...pinnedImages(group.content)]);
+  const keptImages = users.flatMap(({ group }) => [...imagesIn(group.definition.pins)]);
 
   return {
     action: "up",
@@ -77,7 +81,7 @@ export function updateAsUp(
 }
 
 /** An automatic update is undone as a whole, with its checkpoint if it needs that, and not service by service. */
-function withoutRevert(service: WantedService): WantedService {
+function withoutRevert(service: DefinedService): DefinedService {
   return { ...service, update: { ...(service.update ?? DEFAULT_UPDATE), revert: false } };
 }
 

@@ -1,10 +1,10 @@
-import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { isSchedule } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { conditionsOf } from "../../../state/ordering/start-conditions.js";
 import { hasEnded, runOf } from "../../../state/runs/run.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { containerFactsOf, factsOf } from "../../../state/units/definitions.js";
+import type { ParsedUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { UnitGroup } from "../../projects/index.js";
 import { isJob } from "../plan/is-job.js";
@@ -17,7 +17,8 @@ export interface Member {
   /** The units that share its file, or that of its pod. */
   readonly group: UnitGroup;
   readonly model: UnitModel;
-  readonly content: string;
+  /** The facts of its container, also if that is in a pod. */
+  readonly facts: ParsedUnit;
   /** Its image's canonical reference. */
   readonly reference: string | undefined;
   /** The digest that its file pins for that image. */
@@ -74,8 +75,7 @@ function membersOfGroup(
   groups: readonly UnitGroup[],
   view: ClusterView,
 ): Member[] {
-  const { model: whole } = parseUnit(group.name, group.content);
-  if (whole === undefined || isTimer(group.name)) return [];
+  if (factsOf(group.definition).model === undefined || isTimer(group.name)) return [];
 
   const timer = timerOf(group, groups);
   const isStopped = (units: readonly string[]): boolean => {
@@ -84,9 +84,10 @@ function membersOfGroup(
     return units.every((unit) => isAtRest(unit, view));
   };
 
-  const { pins } = splitPins(group.content);
-  const containers = whole.pod?.containers ?? [{ model: whole, content: group.content }];
-  return containers.map(({ model, content }): Member => {
+  const { pins } = group.definition;
+  return containerFactsOf(group.definition).flatMap((facts): Member | [] => {
+    const { model, compose } = facts;
+    if (model === undefined) return [];
     const { name } = model.name;
     const image = tryParseReference(model.container?.image ?? "");
     const reference = image && formatReference(image);
@@ -95,9 +96,9 @@ function membersOfGroup(
     return {
       group,
       model,
-      content,
+      facts,
       units,
-      service: parseUnit(name, content).compose?.service ?? group.service,
+      service: compose?.service ?? group.service,
       reference,
       digest: reference && pins[`image:${reference}`],
       isStopped: isStopped(units),
@@ -117,7 +118,7 @@ function awaitsCompletion(member: Member, job: Member): boolean {
 
 /** Tells whether a service is a unit of a folder. */
 export function isOfFolder({ group }: Member): boolean {
-  return parseUnit(group.name, group.content).folder !== undefined;
+  return factsOf(group.definition).folder !== undefined;
 }
 
 function isLaunched(group: UnitGroup): boolean {

@@ -1,8 +1,8 @@
-import type { WantedService } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
+import { repin } from "@flotilla/units/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../../images/index.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
+import type { DefinedService } from "../plan/request.js";
 import { declaredService } from "../rollback/declared-service.js";
 import { groupsOf, type Member, membersOf } from "./members.js";
 import { stopsWith } from "./unit-links.js";
@@ -10,11 +10,11 @@ import { stopsWith } from "./unit-links.js";
 /** The services of an update. */
 export interface UpdateServices {
   /** All that use the tags and are not stopped, so that a job migrates the data for its version. */
-  readonly updated: WantedService[];
+  readonly updated: DefinedService[];
   /** The stopped ones that use the tags. With their new files, a later start runs no old code on migrated data. */
-  readonly resting: WantedService[];
+  readonly resting: DefinedService[];
   /** Those that `depends_on` or Requires= restarts with them. They keep their files. */
-  readonly dependants: WantedService[];
+  readonly dependants: DefinedService[];
   /** The services that stay stopped, even if their pod is deployed. */
   readonly inactive: string[];
   /** The replicas of its running services that stay stopped. */
@@ -30,12 +30,12 @@ export function servicesToUpdate(
 ): UpdateServices {
   const members = membersOf(groups, view);
   const running = members.filter(({ isStopped }) => !isStopped);
-  const wanted = (group: UnitGroup): WantedService => {
-    const { content, timer, ...rest } = declaredService(group, groups, settings, view);
+  const wanted = (group: UnitGroup): DefinedService => {
+    const { definition, timer, ...rest } = declaredService(group, groups, settings, view);
     return {
       ...rest,
-      content: splitPins(content).source,
-      ...(timer && { timer: { ...timer, content: splitPins(timer.content).source } }),
+      definition: repin(definition, {}),
+      ...(timer && { timer: { ...timer, definition: repin(timer.definition, {}) } }),
     };
   };
 

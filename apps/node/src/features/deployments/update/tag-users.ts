@@ -1,4 +1,4 @@
-import { isConfined } from "../../../state/capabilities/confined.js";
+import { isConfinedDefinition } from "../../../state/units/definitions.js";
 import { mayBeInRegistry } from "../../images/index.js";
 import { isOfFolder, type Member } from "./members.js";
 
@@ -76,5 +76,7 @@ export function registryCaller<Caller extends { readonly project?: string | unde
   { all }: TagUsers,
   caller: Caller,
 ): Caller {
-  return all.some(({ group }) => isConfined(group.content)) ? { ...caller, project } : caller;
+  return all.some(({ group }) => isConfinedDefinition(group.definition))
+    ? { ...caller, project }
+    : caller;
 }

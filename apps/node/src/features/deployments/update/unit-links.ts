@@ -1,8 +1,8 @@
 /** Follows systemd's dependencies between the units of a folder. */
 import { NEEDS, namedBy, STOPS_WITH, type UnitModel } from "@flotilla/units";
 import { servedBy, triggeredBy } from "../../../state/runs/launch.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { withContainers } from "../../../state/units/pods.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { UnitGroup } from "../../projects/index.js";
 
 /** Lists the units that start whenever this one does. */
@@ -31,7 +31,7 @@ export function stopsWith(group: UnitGroup, other: UnitGroup): boolean {
 }
 
 /** Returns the model of a folder's unit, and those of its containers if it is a pod. Other groups have none. */
-export function modelsOf({ name, content }: UnitGroup): readonly UnitModel[] {
-  const { model, folder } = parseUnit(name, content);
+export function modelsOf({ definition }: UnitGroup): readonly UnitModel[] {
+  const { model, folder } = factsOf(definition);
   return model === undefined || folder === undefined ? [] : withContainers(model);
 }

@@ -1,11 +1,11 @@
 // The one answer to "which socket does this container get?". A pin records that a service has
 // Flotilla's. A file without it has the machine's, as it had before Flotilla served one.
 import type { DockerAccess, DockerSocketUser } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
-import { type ContainerBind, parseUnitFile, type UnitModel } from "@flotilla/units";
-import { isDockerSocket, readComposeSection } from "@flotilla/units/internal";
+import type { ContainerBind, UnitModel } from "@flotilla/units";
+import { isDockerSocket } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
+import { definitionOfUnit, factsOf } from "../../../state/units/definitions.js";
 
 /** The value of the pin if it applies on all machines. Otherwise it lists the others' IDs. */
 export const EVERYWHERE = "flotilla";
@@ -37,10 +37,11 @@ export function mountsSocket({ container }: UnitModel): boolean {
 }
 
 /** Returns a container's mount of the socket, if it has one. */
-export function socketMountOf({ model, content }: ContainerFile): SocketMount | undefined {
+export function socketMountOf(file: ContainerFile): SocketMount | undefined {
+  const { model } = file;
   const binds = model.container?.binds.filter(({ source }) => isDockerSocket(source)) ?? [];
   if (binds.length === 0) return undefined;
-  const given = readComposeSection(parseUnitFile(content))?.dockerApi;
+  const given = factsOf(definitionOfUnit(model.name.name, file)).composeSection?.dockerApi;
   const requested = (["read", "control", "host"] as const).find((one) => one === given);
   const mayControl = given ? given === "control" : binds.some(({ readOnly }) => !readOnly);
   return { binds, requested, access: mayControl ? "control" : "read" };
@@ -52,8 +53,8 @@ export function pinKeyOf({ name }: UnitModel): string {
 }
 
 /** Returns the value of a container's pin, if it has one. */
-export function pinOf({ model, content }: ContainerFile): string | undefined {
-  return splitPins(content).pins[pinKeyOf(model)];
+export function pinOf(file: ContainerFile): string | undefined {
+  return definitionOfUnit(file.model.name.name, file).pins[pinKeyOf(file.model)];
 }
 
 /** Returns the value of a pin that leaves these machines to their Docker. */

@@ -15,8 +15,9 @@ import type { StateRecord, UnitRecord } from "../../../state/records.js";
 import { fileOn } from "../../../state/rollouts/file-on.js";
 import { recordedRunOf } from "../../../state/runs/run-record.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
+import { definitionOfUnit } from "../../../state/units/definitions.js";
 import type { FeatureContext } from "../../feature.js";
-import { pinnedImages } from "../../images/index.js";
+import { imagesIn } from "../../images/index.js";
 import { type Ownership, storedDeclaration } from "../../projects/index.js";
 import { ownerOf } from "../access/owner.js";
 import type { ImageConfigs } from "./image-configs.js";
@@ -98,7 +99,7 @@ function entryOf(
   const address = times?.address ?? attached?.address;
   // The record of an earlier run may have other addresses in the networks' subnets.
   const { networks } = attached && attached.address === address ? attached : model.container;
-  const [digest = ""] = pinnedImages(file.content).values();
+  const [digest = ""] = imagesIn(definitionOfUnit(name, file).pins).values();
   const details = describeContainer(container, {
     content: file.content,
     section: model.container,

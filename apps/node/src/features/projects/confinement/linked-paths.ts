@@ -4,7 +4,7 @@
  */
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { linkOf } from "../../volumes/index.js";
-import { importServices, type NamedFile } from "../declaration/from-units.js";
+import { type Defined, importServices } from "../declaration/from-units.js";
 import { declarationOf } from "../declaration/read.js";
 import type { DataEntry, ServiceSpec } from "../declaration/records.js";
 import type { ProjectRecord } from "../records.js";
@@ -37,7 +37,7 @@ export function whyNotWritable(
 export function withWritablePaths(
   project: string,
   record: ProjectRecord,
-  files: readonly NamedFile[],
+  files: readonly Defined[],
   source: StateSource,
 ): ProjectRecord {
   const submitted = importServices(project, files);

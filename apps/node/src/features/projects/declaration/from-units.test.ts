@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readDefinition } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { importServices, importVolume } from "./from-units.js";
 
@@ -38,9 +39,7 @@ const EXCEPTIONS = {
   "node/src/api/auth/readers/shown-keys.ts": "lists the keys that a reader sees",
   "node/src/state/units/unit-models.ts": "turns a file into fields",
   "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
-  "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
-  "node/src/features/deployments/copies/keep-format.ts": "keeps the format of that rewrite",
-  "node/src/features/deployments/copies/line-edits.ts": "has the rules of that rewrite",
+  "node/src/features/deployments/copies/setting-rules.ts": "has a copy's rule for each setting",
   "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",
   "node/src/features/projects/revisions/changes.ts": "shows the lines that differ",
 };
@@ -84,7 +83,10 @@ describe("the importer", () => {
     name: "shop-web@.service",
     content: `[Container]\nImage=localhost/base\n${lines}\n${identity}`,
   });
-  const specOf = (...files) => importServices("shop", files)[0]?.spec;
+  const specOf = (...files) => {
+    const units = files.map(({ name, content }) => ({ definition: readDefinition(name, content) }));
+    return importServices("shop", units)[0]?.spec;
+  };
 
   it.each([
     ["_data", "volume"],

@@ -1,7 +1,6 @@
-// Imports the services of a project, and their data, from its parsed unit files.
+// Imports the services of a project, and their data, from the definitions of its units.
 
 import { createHash } from "node:crypto";
-import { splitPins } from "@flotilla/client/internal";
 import {
   isSchedule,
   isSharedUploadVolume,
@@ -10,12 +9,12 @@ import {
   serviceOfUnitName,
   storedFilePrefix,
   volumeSuffix,
-  withoutRecreateMark,
   withoutUploadVersion,
 } from "@flotilla/internal/compose";
 import type { PodSection, UnitModel } from "@flotilla/units";
+import { asSubmitted, renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
 import { expandDirectory } from "../../../state/data/system-directories.js";
-import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
+import { containerFactsOf, factsOf } from "../../../state/units/definitions.js";
 import { isRestricted, joinedNetworks } from "../../../state/units/unit-networks.js";
 import type { UnitGroup } from "../revisions/deployed-state.js";
 import {
@@ -36,28 +35,24 @@ export interface ImportedService {
   readonly data: readonly ImportedData[];
 }
 
-/** A unit file and its name. */
-export type NamedFile = Pick<UnitGroup, "name" | "content">;
+/** A group of units, or a service of a request. */
+export type Defined = Pick<UnitGroup, "definition">;
 
-/** Most readings find the same files as the one before. */
-const imported = new WeakMap<ParsedUnit, readonly ImportedService[]>();
+/** Most readings find the same definitions as the one before. */
+const imported = new WeakMap<UnitDefinition, readonly ImportedService[]>();
 
-/** Returns the services in a project's files. A file that this release cannot read has none. */
-export function importServices(
-  project: string,
-  files: readonly NamedFile[],
-  parse: (file: NamedFile) => ParsedUnit = ({ name, content }) => parseUnit(name, content),
-): ImportedService[] {
-  const timers = files.filter((file) => isSchedule(file.name, parse(file).compose?.service));
-  const scheduled = new Set(timers.map((timer) => parse(timer).compose?.service));
-  return files
-    .filter((file) => !timers.includes(file))
-    .flatMap((file) => {
-      const parsed = parse(file);
-      const services = imported.get(parsed) ?? importFile(project, file, parsed);
-      imported.set(parsed, services);
-      return services;
-    })
+/** Returns the services of a project's units. A unit that this release cannot load has none. */
+export function importServices(project: string, units: readonly Defined[]): ImportedService[] {
+  const definitions = units.map(({ definition }) => definition);
+  const serviceOf = (definition: UnitDefinition): string | undefined =>
+    factsOf(definition).compose?.service;
+  const timers = definitions.filter((unit) => isSchedule(unit.name, serviceOf(unit)));
+  const scheduled = new Set(timers.map(serviceOf));
+  return definitions
+    .filter((definition) => !timers.includes(definition))
+    .flatMap((definition) =>
+      imported.getOrInsertComputed(definition, () => servicesOf(project, definition)),
+    )
     .map((one) =>
       scheduled.has(one.spec.service) ? { ...one, spec: { ...one.spec, kind: "scheduled" } } : one,
     );
@@ -99,13 +94,11 @@ export function fingerprintKeyOf(project: string): string {
   return `${storedFilePrefix(project)}key`;
 }
 
-function importFile(
-  project: string,
-  { name, content }: NamedFile,
-  { model, compose, folder, containerName }: ParsedUnit,
-): ImportedService[] {
+function servicesOf(project: string, definition: UnitDefinition): ImportedService[] {
+  const { model, compose, folder, containerName } = factsOf(definition);
   if (model === undefined || compose === undefined) return [];
-  const { source, pins } = splitPins(withoutRecreateMark(content));
+  const { name, pins } = definition;
+  const source = renderDefinition(asSubmitted(definition));
   const sourceHash = createHash("sha256").update(source).digest("hex").slice(0, 16);
   const storedFiles = Object.keys(pins).filter((key) =>
     isGeneratedFile(project, /^(?:secret|config):(.*)/.exec(key)?.[1] ?? ""),
@@ -123,13 +116,12 @@ function importFile(
       importContainer(project, model, containerName, { service: compose.service, ...ofFile }),
     ];
   }
-  return pod.containers.flatMap((member) => {
-    const parsed = parseUnit(member.model.name.name, member.content);
-    if (parsed.compose === undefined) return [];
+  return containerFactsOf(definition).flatMap((parsed) => {
+    if (parsed.model === undefined || parsed.compose === undefined) return [];
     const identity = { service: parsed.compose.service, ...ofFile, pod: name };
     return importContainer(
       project,
-      withPodMounts(member.model, pod),
+      withPodMounts(parsed.model, pod),
       parsed.containerName,
       identity,
     );

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { CheckpointPolicy } from "@flotilla/client";
 import type { StateSource } from "../revisions/deployed-state.js";
 import { listData } from "./data.js";
-import { type ImportedService, importServices, type NamedFile } from "./from-units.js";
+import { type Defined, type ImportedService, importServices } from "./from-units.js";
 import type { Reading } from "./read.js";
 import type { Declaration, Statement } from "./records.js";
 import { isSamePolicy } from "./settings.js";
@@ -16,7 +16,7 @@ import { concluded, withDeployed } from "./transitions.js";
 export function policyAfter(
   project: string,
   given: CheckpointPolicy | undefined,
-  files: readonly NamedFile[],
+  files: readonly Defined[],
   declaration: Declaration,
   source: StateSource,
 ): CheckpointPolicy {

@@ -4,6 +4,7 @@ import { service, startWorld } from "../../../../test/support/deployment-world.j
 import { textOf } from "../../../state/records.js";
 import { Registry } from "../../../state/writes/registry.js";
 import { keyOf } from "../revisions/revision-store.js";
+import { storedGroup } from "../revisions/stored-group.js";
 
 const web = (version: number, more = {}) => service("web", { version, ...more });
 const declarationOf = (world) => world.view.records.declaration.get("shop").value;
@@ -16,7 +17,7 @@ const rowsOf = async (world) =>
 async function downgrade(world) {
   const { store, keys } = world;
   for (const { requested: _, result: _r, bad: _b, ...old } of await world.revisions.known("shop")) {
-    const value = JSON.stringify({ unconfirmed: [], ...old });
+    const value = JSON.stringify({ unconfirmed: [], ...old, groups: old.groups.map(storedGroup) });
     await store.put(keyOf(keys, "project-revisions", "shop", old.revision), value);
     await store.delete(keyOf(keys, "project-results", "shop", old.revision));
   }

@@ -6,7 +6,7 @@
  * the update's rollback. It decides from the data alone, and writes no unit.
  */
 import { isDeepStrictEqual } from "node:util";
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { importServices } from "../declaration/from-units.js";
 import type { DeclarationRecord } from "../declaration/records.js";
 import { concluded, withDeployed } from "../declaration/transitions.js";
@@ -137,6 +137,6 @@ function originOf(announced: ReturnType<typeof oldFieldsOf>["deployment"]): Orig
 }
 
 /** Tells whether `scale` or an autoscaler has made a folder's unit from its template. */
-function isScaled({ name, content }: UnitGroup): boolean {
-  return parseUnit(name, content).isScaled === true;
+function isScaled({ definition }: UnitGroup): boolean {
+  return factsOf(definition).isScaled === true;
 }

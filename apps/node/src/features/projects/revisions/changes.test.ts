@@ -1,11 +1,11 @@
-import { withPins } from "@flotilla/client/internal";
+import { readDefinition, repin } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { compareRevisions } from "./changes.js";
 
 const group = (service, lines, { replicas = 1, pins = {} } = {}) => ({
   name: `shop-${service}@.service`,
   service,
-  content: withPins(`[Container]\nImage=a\n${lines}\n`, pins),
+  definition: repin(readDefinition("a.service", `[Container]\nImage=a\n${lines}\n`), pins),
   units: Object.fromEntries(Array.from({ length: replicas }, (_, i) => [i, "launched"])),
   isAutoscaled: false,
 });

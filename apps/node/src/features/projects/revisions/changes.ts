@@ -1,10 +1,10 @@
 import type { RevisionChanges, ServiceChange, SettingChange } from "@flotilla/client";
-import { HIDDEN, splitPins } from "@flotilla/client/internal";
+import { HIDDEN } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
-import { parseUnitFile, splitWords } from "@flotilla/units";
+import { splitWords } from "@flotilla/units";
+import { containersIn, formatSetting, serviceIn } from "@flotilla/units/internal";
 import { shownLines } from "../../../api/auth/readers/index.js";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { UnitGroup } from "./deployed-state.js";
 import type { StoredRevision } from "./records.js";
 
@@ -98,22 +98,20 @@ function settingsOf(groups: readonly UnitGroup[], isForReader: boolean): Setting
   const add = (service: string, key: string, real: string, shown: string = real): void => {
     all.getOrInsert(service, new Map()).getOrInsert(key, []).push({ real, shown });
   };
-  for (const { name, service, content, units, isAutoscaled } of groups) {
-    const { source, pins } = splitPins(content);
-    const containers = parseUnit(name, content).model?.pod?.containers ?? [];
-    for (const text of [source, ...containers.map((one) => one.content)]) {
-      const file = parseUnitFile(text);
-      const owner = file.values("X-Compose", "Service").at(-1) ?? service;
-      for (const { name: section, assignments } of file.sections) {
-        if (section.startsWith("X-Pod")) continue;
-        for (const { key, value } of assignments) {
+  for (const { name, service, definition, units, isAutoscaled } of groups) {
+    for (const file of [definition, ...containersIn(definition).values()]) {
+      const owner = serviceIn(file) ?? service;
+      const own = file.sections.filter(({ container }) => container === undefined);
+      for (const { section, entries } of own) {
+        for (const setting of entries.flatMap((entry) => entry.setting ?? [])) {
+          const [key, value] = formatSetting(setting);
           if (section === "X-Compose" && BOOKKEEPING.includes(key)) continue;
-          const entries = isForReader ? readerEntriesOf : entriesOf;
-          for (const entry of entries(section, key, value)) add(owner, ...entry);
+          const shown = isForReader ? readerEntriesOf : entriesOf;
+          for (const entry of shown(section, key, value)) add(owner, ...entry);
         }
       }
     }
-    for (const [reference, version] of Object.entries(pins)) {
+    for (const [reference, version] of Object.entries(definition.pins)) {
       const [kind, resource] = reference.split(/:(.*)/);
       if (kind === "image") add(service, "Image digest", version);
       // Compose's own files get another name with each value, so their `Secret=` line differs.

@@ -1,5 +1,5 @@
 /** Builds the content of revisions, and compares it with the state that a deployment has left. */
-import { parseUnit } from "../../../state/units/unit-models.js";
+import { factsOf } from "../../../state/units/definitions.js";
 import { importServices } from "../declaration/from-units.js";
 import type { Declaration } from "../declaration/records.js";
 import { isSameSpec } from "../declaration/settings.js";
@@ -27,7 +27,7 @@ export function contentOf(
 ): Required<ProjectContent> {
   const names = servicesIn(project, groups);
   const volumes = groups
-    .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
+    .flatMap(({ definition }) => factsOf(definition).model ?? [])
     .flatMap(resourcesOf)
     .flatMap(({ kind, name }) => (kind === "volume" ? name : []));
   return {

@@ -1,39 +1,26 @@
 import type { RevisionService } from "@flotilla/client";
-import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import { withoutRecreateMark } from "@flotilla/internal/compose";
-import type { UnitModel } from "@flotilla/units";
-import * as v from "valibot";
-import { fields } from "../../../state/kinds/kind.js";
+import { asSubmitted, renderDefinition, type UnitDefinition } from "@flotilla/units/internal";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
-import { podOf, withContainers } from "../../../state/units/pods.js";
+import { containerFactsOf, definitionOfUnit, factsOf } from "../../../state/units/definitions.js";
+import { podOf } from "../../../state/units/pods.js";
 import { groupOf, mayBeUnitOf } from "../../../state/units/project-of-file.js";
-import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";
 
-/** Units that share one file: a template with its instances, a global unit, a timer, or a folder's unit. */
+/** Units that share one definition: a template with its instances, a global unit, a timer, or a folder's unit. */
 export interface UnitGroup {
   readonly name: string;
   readonly service: string;
-  /** The stored file, with its pins. */
-  readonly content: string;
+  /** With its pins. */
+  readonly definition: UnitDefinition;
   /** The desired state of each instance, or of the unit itself if it is not a template. */
   readonly units: Readonly<Record<string, "inactive" | "loaded" | "launched">>;
   /** The autoscaler decides over the instances. */
   readonly isAutoscaled: boolean;
 }
-
-/** The stored form of a {@link UnitGroup}. */
-export const UnitGroupSchema: v.GenericSchema<UnitGroup> = fields({
-  name: v.string(),
-  service: v.string(),
-  content: v.string(),
-  units: v.record(v.string(), v.picklist(["inactive", "loaded", "launched"])),
-  isAutoscaled: v.boolean(),
-});
 
 /** The cluster's state. */
 export interface StateSource extends Pick<FeatureContext, "view" | "models"> {
@@ -61,7 +48,7 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
   return [...members]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, { service, names }]) => {
-      const content = wantedFile(name, names, view);
+      const definition = definitionOfUnit(name, { content: wantedFile(name, names, view) }, models);
       const running = names
         .filter((unit) => !unit.includes("@.") && !isExtraInstance(unit, view))
         .sort();
@@ -69,15 +56,15 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
         unit,
         view.desired.get(unit)?.value.state ?? "inactive",
       ]);
-      const scales = isAutoscaled(name, content, view);
-      return { name, service, content, units: Object.fromEntries(units), isAutoscaled: scales };
+      const scales = isAutoscaled(definition, view);
+      return { name, service, definition, units: Object.fromEntries(units), isAutoscaled: scales };
     });
 }
 
-/** Tells whether an autoscaler decides over the instances of a template with this file. */
-export function isAutoscaled(name: string, content: string, view: ClusterView): boolean {
-  if (autoscaleMax(view, name) > 0) return true;
-  return content.includes("Autoscale") && !!parseUnit(name, content).model?.flotilla.autoscale;
+/** Tells whether an autoscaler decides over the instances of a template with this definition. */
+export function isAutoscaled(definition: UnitDefinition, view: ClusterView): boolean {
+  if (autoscaleMax(view, definition.name) > 0) return true;
+  return factsOf(definition).model?.flotilla.autoscale !== undefined;
 }
 
 /** A rollout updates the template last. */
@@ -94,10 +81,10 @@ function wantedFile(name: string, units: readonly string[], view: ClusterView): 
   return ((phase === "running" || phase === "paused" || isStuck) && contents[hash]) || own;
 }
 
-/** Returns a text that is equal for files that run the same. A secret's version is not part of it. */
-export function versionOf(content: string): string {
-  const { source, pins } = splitPins(withoutRecreateMark(content));
-  const images = Object.entries(pins).filter(([key]) => key.startsWith("image:"));
+/** Returns a text that is equal for definitions that run the same. A secret's version is not part of it. */
+export function versionOf(definition: UnitDefinition): string {
+  const source = renderDefinition(asSubmitted(definition));
+  const images = Object.entries(definition.pins).filter(([key]) => key.startsWith("image:"));
   return JSON.stringify([source, images]);
 }
 
@@ -109,7 +96,7 @@ export function changedServices(
   const other = (groups: readonly UnitGroup[], { name }: UnitGroup): UnitGroup | undefined =>
     groups.find((one) => one.name === name);
   const differs = (a: UnitGroup, b: UnitGroup | undefined): boolean => {
-    if (b === undefined || versionOf(a.content) !== versionOf(b.content)) return true;
+    if (b === undefined || versionOf(a.definition) !== versionOf(b.definition)) return true;
     const isScaled = Object.keys(a.units).join() !== Object.keys(b.units).join();
     return isScaled && !a.isAutoscaled && !b.isAutoscaled;
   };
@@ -125,29 +112,29 @@ export function unchangedGroups(
   groups: readonly UnitGroup[],
   others: readonly UnitGroup[],
 ): UnitGroup[] {
-  const contents = new Map(others.map(({ name, content }) => [name, content]));
-  return groups.filter(({ name, content }) => {
-    const other = contents.get(name);
-    return other !== undefined && (other === content || versionOf(other) === versionOf(content));
+  const definitions = new Map(others.map(({ name, definition }) => [name, definition]));
+  return groups.filter(({ name, definition }) => {
+    const other = definitions.get(name);
+    if (other === undefined) return false;
+    return other === definition || versionOf(other) === versionOf(definition);
   });
 }
 
 /** Describes the services of a state, including each one in a pod. */
 export function describeServices(groups: readonly UnitGroup[]): RevisionService[] {
-  const services = groups.flatMap(({ name, service, content, units }) => {
-    const { model } = parseUnit(name, content);
-    const { pins } = splitPins(content);
+  const services = groups.flatMap(({ name, service, definition, units }) => {
     const replicas = name.includes("@.") && { replicas: Object.keys(units).length };
-    const serviceOf = (one: UnitModel): string => {
-      const file = model?.pod?.containers.find((each) => each.model === one)?.content;
-      return (file && parseUnit(one.name.name, file).compose?.service) || service;
-    };
-    return (model ? withContainers(model) : []).flatMap((one) => {
-      if (one.container === undefined) return [];
-      const { image } = one.container;
+    return containerFactsOf(definition).flatMap(({ model, compose }) => {
+      if (model?.container === undefined) return [];
+      const { image } = model.container;
       const reference = tryParseReference(image);
-      const digest = reference && pins[`image:${formatReference(reference)}`];
-      return { service: serviceOf(one), image, ...(digest && { digest }), ...replicas };
+      const digest = reference && definition.pins[`image:${formatReference(reference)}`];
+      return {
+        service: compose?.service ?? service,
+        image,
+        ...(digest && { digest }),
+        ...replicas,
+      };
     });
   });
   return services.sort((a, b) => (a.service < b.service ? -1 : 1));

@@ -1,3 +1,4 @@
+import { renderDefinition } from "@flotilla/units/internal";
 import { expect, it, vi } from "vitest";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
 import { textOf } from "../../../state/records.js";
@@ -6,7 +7,8 @@ import { keyOf } from "./revision-store.js";
 
 const web = (version: number, more = {}) => service("web", { version, ...more });
 const db = (version: number) => service("db", { version });
-const versionsOf = ({ groups }) => groups.map(({ content }) => Number(/V=(\d+)/.exec(content)[1]));
+const versionsOf = ({ groups }) =>
+  groups.map(({ definition }) => Number(/V=(\d+)/.exec(renderDefinition(definition))[1]));
 const runningOf = (world) => world.view.records.declaration.get("shop").value.running.groups;
 const storedRevision = (world, number: number) =>
   world.store.get(keyOf(world.keys, "project-revisions", "shop", number));

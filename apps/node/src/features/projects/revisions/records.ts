@@ -11,7 +11,8 @@ import {
   type Statement,
   StatementSchema,
 } from "../declaration/records.js";
-import { type UnitGroup, UnitGroupSchema } from "./deployed-state.js";
+import type { UnitGroup } from "./deployed-state.js";
+import { UnitGroupSchema } from "./stored-group.js";
 
 /** Says who has asked for a revision, when and how. */
 export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "provenance">;
@@ -85,7 +86,7 @@ const content = {
 };
 
 /** The stored form of a {@link Revision}. Release 0.7.0 must be able to read it. */
-export const RevisionSchema: v.GenericSchema<Revision> = fields({
+export const RevisionSchema: v.GenericSchema<unknown, Revision> = fields({
   revision: v.number(),
   at: v.number(),
   author: optional(v.string()),
@@ -105,7 +106,7 @@ export const RevisionSchema: v.GenericSchema<Revision> = fields({
 });
 
 /** The stored form of a {@link RevisionResult}. */
-export const ResultSchema: v.GenericSchema<RevisionResult> = fields({
+export const ResultSchema: v.GenericSchema<unknown, RevisionResult> = fields({
   at: v.number(),
   outcome: optional(v.picklist(["failed", "cancelled"])),
   withData: optional(v.boolean()),

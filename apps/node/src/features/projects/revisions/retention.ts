@@ -1,5 +1,4 @@
 /** Decides which revisions a project keeps, and protects the images and files that those need. */
-import { splitPins } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/writes/registry.js";
@@ -84,7 +83,7 @@ export function retainedBy(revisions: readonly StoredRevision[]): {
 } {
   const groups = revisions.flatMap((revision) => revision.groups);
   const references = groups
-    .flatMap(({ content }) => Object.entries(splitPins(content).pins))
+    .flatMap(({ definition }) => Object.entries(definition.pins))
     .flatMap(([key, version]) => {
       if (key.startsWith("image:")) return `image:${version}`;
       return /^(secret|config):/.test(key) ? key : [];

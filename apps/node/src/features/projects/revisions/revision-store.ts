@@ -1,4 +1,5 @@
 /** The keys and the stored form of revisions and their results. No machine's view holds them. */
+
 import { RECORD_BYTES_MAX } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
@@ -15,6 +16,7 @@ import {
   type RevisionResult,
   RevisionSchema,
 } from "./records.js";
+import { storedGroup } from "./stored-group.js";
 
 type Folder = "project-revisions" | "project-results";
 
@@ -72,9 +74,9 @@ export function fitsInStore(revision: Revision): boolean {
  * first group, because a manager of 0.7.0 shows every other unknown field to all readers.
  */
 export function encodeRevision({ statement, ...revision }: Revision): string {
-  const groups = revision.groups.map((group, index) =>
-    index === 0 ? { ...group, statement } : group,
-  );
+  const groups = revision.groups
+    .map(storedGroup)
+    .map((group, index) => (index === 0 ? { ...group, statement } : group));
   const value = JSON.stringify({ ...revision, groups });
   return fits(value) ? value : JSON.stringify({ ...revision, groups, spec: undefined });
 }
@@ -88,10 +90,11 @@ function decodeRevision(text: string): Revision {
 }
 
 /** A result that would be too large loses its `spec`, like a revision. */
-export function encodeResult(result: RevisionResult): string {
-  const value = JSON.stringify(result);
+export function encodeResult({ deviation: left, ...result }: RevisionResult): string {
+  const deviation = left && { ...left, groups: left.groups.map(storedGroup) };
+  const value = JSON.stringify({ ...result, deviation });
   if (fits(value)) return value;
-  return JSON.stringify({ ...result, deviation: { ...result.deviation, spec: undefined } });
+  return JSON.stringify({ ...result, deviation: { ...deviation, spec: undefined } });
 }
 
 /** Returns the operations that delete the revisions from `first` to before `end`, with their results. */

@@ -13,8 +13,8 @@ const knownIds = new WeakMap<UnitGroup, string>();
 
 /** Returns a short name for a group's version. The number of replicas is not part of it. */
 export function versionId(group: UnitGroup): string {
-  return knownIds.getOrInsertComputed(group, ({ name, content }) => {
-    const digest = hash("sha256", `${name} ${versionOf(content)}`, "base64url");
+  return knownIds.getOrInsertComputed(group, ({ name, definition }) => {
+    const digest = hash("sha256", `${name} ${versionOf(definition)}`, "base64url");
     return digest.slice(0, ID_LENGTH);
   });
 }

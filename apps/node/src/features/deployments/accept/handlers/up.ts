@@ -221,9 +221,8 @@ async function recordWritablePaths(
   if (request.action !== "up" || request.isDerived || caller.project !== undefined) return;
   if (parts.ownership.project(project) === undefined) return;
 
-  const files = request.services.map(({ unit, content }) => ({ name: unit, content }));
   await parts.writer.update(project, (known) => ({
-    record: withWritablePaths(project, known, files, parts),
+    record: withWritablePaths(project, known, request.services, parts),
   }));
 }
 

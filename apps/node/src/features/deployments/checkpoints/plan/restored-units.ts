@@ -1,10 +1,11 @@
 import type { UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
 import type { Desired } from "../../../../state/records.js";
 import { isBatch, launchOf } from "../../../../state/runs/launch.js";
 import { holdsNothing, isFinished, runOf } from "../../../../state/runs/run.js";
 import { recordedRunOf } from "../../../../state/runs/run-record.js";
+import { factsOf } from "../../../../state/units/definitions.js";
 import { withContainers } from "../../../../state/units/pods.js";
-import { isFromCompose, parseUnit } from "../../../../state/units/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
@@ -48,8 +49,9 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
 
 /** Tells whether a Compose container was stopped, alone or with its pod, after it had completed. */
 function isStoppedAfterSuccess(unit: ProjectUnit, view: PlanOptions["view"]): boolean {
-  const { name, role, desired, content, hash, pod } = unit;
-  if (role !== "container" || desired !== "loaded" || !isFromCompose(content)) return false;
+  const { name, role, desired, definition, hash, pod } = unit;
+  if (role !== "container" || desired !== "loaded") return false;
+  if (factsOf(definition).composeSection === undefined) return false;
   const run = recordedRunOf(view, name);
   if (run?.outcome?.result !== "succeeded") return false;
 
@@ -86,7 +88,7 @@ export function restoredUnits(
   const unwanted = unwantedUnits(writes, fresh.files, state);
   const removed = unwanted
     .filter(({ role }) => role === "template")
-    .map(({ name, content }) => ({ name, content, instances: 0 }));
+    .map(({ definition }) => ({ definition, instances: 0 }));
   return {
     files: fresh.files,
     runs: [...fresh.runs, ...removed],
@@ -101,16 +103,14 @@ function unwantedUnits(
   files: Program["files"],
   { units }: ProjectState,
 ): ProjectUnit[] {
-  const nextFiles = new Map<string, string>();
+  const nextFiles = new Map<string, UnitDefinition | undefined>();
   for (const step of writes) {
     if (step.type !== "put" || step.file === undefined) continue;
-    for (const name of step.units) nextFiles.set(name, files[step.file] ?? "");
+    for (const name of step.units) nextFiles.set(name, files[step.file]);
   }
 
-  const staysInPod = ({ name, pod = "" }: ProjectUnit): boolean => {
-    const file = nextFiles.get(pod);
-    return file !== undefined && containersIn(pod, file).includes(name);
-  };
+  const staysInPod = ({ name, pod = "" }: ProjectUnit): boolean =>
+    containersOf(pod, nextFiles.get(pod)).includes(name);
   return units.filter(
     (unit) => unit.role !== "one-off" && !nextFiles.has(unit.name) && !staysInPod(unit),
   );
@@ -153,8 +153,8 @@ function planFromScratch(target: Target, checkpoint: JobHistory, state: ProjectS
 }
 
 /** Such a job stays launched after a timer or a command has run it, but a rollback must not repeat it. */
-function isJobOnDemand({ unit, content, onDemand }: Target["services"][number]): boolean {
-  const { model } = parseUnit(unit, content);
+function isJobOnDemand({ definition, onDemand }: Target["services"][number]): boolean {
+  const { model } = factsOf(definition);
   return onDemand === true && model !== undefined && isJob({ model });
 }
 
@@ -195,7 +195,7 @@ function withJobResults(
   const completed = new Set<string>();
   const writes = planned.flatMap((step): WriteStep[] => {
     if (step.type !== "put" || step.desired !== "launched") return [step];
-    const file = program.files[step.file ?? ""] ?? "";
+    const file = program.files[step.file ?? ""];
     return step.units.map((name) => {
       const put = { ...step, units: [name] };
       const result = results[name];
@@ -204,7 +204,7 @@ function withJobResults(
         return { ...put, runs: { [name]: completedRun(jobEnds[name] ?? at, jobFiles[name]) } };
       }
 
-      const containers = containersIn(name, file);
+      const containers = containersOf(name, file);
       const exited = containers.filter((container) => results[container] === "completed");
       for (const container of exited) completed.add(container);
       const returning = [name, ...containers].filter((unit) => resumed.has(unit));
@@ -252,10 +252,10 @@ function resumedUnits(
  */
 function isPresumedComplete(
   name: string,
-  file: string,
+  file: UnitDefinition | undefined,
   revision: StoredRevision | undefined,
 ): boolean {
-  const { model, compose } = parseUnit(name, file);
+  const { model, compose } = file ? factsOf(file, name) : {};
   const { outcome, unconfirmed = [] } = revision ?? {};
   const hasWorked = outcome === undefined && !unconfirmed.includes(compose?.service ?? "");
   return hasWorked && model !== undefined && isBatch(model);
@@ -265,7 +265,7 @@ function isPresumedComplete(
 function hadAwaitedJobsCompleted({ runs }: Program, results: UnitResults): boolean {
   const completed = Object.keys(results).filter((name) => results[name] === "completed");
   return runs
-    .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
+    .flatMap(({ definition }) => factsOf(definition).model ?? [])
     .flatMap(withContainers)
     .flatMap((model) => model.flotilla.waitFor ?? [])
     .filter(({ state }) => state === "completed")
@@ -284,15 +284,17 @@ function desiredNow(name: string, state: ProjectState): Desired | undefined {
 function launchedBy(step: WriteStep, files: Program["files"]): UnitModel[] {
   if (step.type !== "put" || step.desired !== "launched") return [];
   const { units, file = "", keeps = [] } = step;
+  const definition = files[file];
+  if (definition === undefined) return [];
   return units
-    .flatMap((name) => parseUnit(name, files[file] ?? "").model ?? [])
+    .flatMap((name) => factsOf(definition, name).model ?? [])
     .flatMap(withContainers)
     .filter(({ name }) => !keeps.includes(name.name));
 }
 
 /** Returns the names of a unit's containers, if it is a pod. */
-function containersIn(name: string, file: string): string[] {
-  const { model } = parseUnit(name, file);
+function containersOf(name: string, file: UnitDefinition | undefined): string[] {
+  const model = file && factsOf(file, name).model;
   return model?.pod?.containers.map((container) => container.model.name.name) ?? [];
 }
 

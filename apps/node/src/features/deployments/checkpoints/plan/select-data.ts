@@ -1,8 +1,9 @@
 import type { OmittedData } from "@flotilla/client";
 import { isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
+import type { UnitDefinition } from "@flotilla/units/internal";
+import { factsOf } from "../../../../state/units/definitions.js";
 import { withContainers } from "../../../../state/units/pods.js";
-import { parseUnit } from "../../../../state/units/unit-models.js";
 import {
   beforeCommands,
   below,
@@ -250,9 +251,11 @@ function usesAround(
   };
 
   const former = (last?.groups ?? [])
-    .flatMap((group) => containersOf(group.content, Object.keys(group.units)))
+    .flatMap((group) => containersOf(group.definition, Object.keys(group.units)))
     .filter(({ name }) => !units.has(name.name));
-  const coming = incoming.flatMap(({ content, instances }) => containersOf(content, instances));
+  const coming = incoming.flatMap(({ definition, instances }) =>
+    containersOf(definition, instances),
+  );
 
   const placeOf = ({ name, fleet }: UnitModel): string | undefined =>
     fleet.global ? "" : machineOfData(options.view, name.name);
@@ -344,9 +347,9 @@ export function describeOmitted(omitted: readonly OmittedData[]): OmittedData[] 
 }
 
 /** Returns the instances of a file, and the containers of those that are pods. */
-function containersOf(content: string, instances: readonly string[]): UnitModel[] {
+function containersOf(definition: UnitDefinition, instances: readonly string[]): UnitModel[] {
   return instances.flatMap((instance) => {
-    const { model } = parseUnit(instance, content);
+    const { model } = factsOf(definition, instance);
     return model === undefined ? [] : withContainers(model);
   });
 }

@@ -1,20 +1,19 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { podNameOf } from "@flotilla/units/internal";
 import type { Logger } from "pino";
-import { Attempts } from "../../../engine/attempts.js";
-import { commit } from "../../../engine/commit.js";
-import type { Controller } from "../../../engine/engine.js";
-import type { RegistryKeys } from "../../../state/keys.js";
-import { encodeRecord } from "../../../state/records.js";
-import { currentRunOf } from "../../../state/runs/run-record.js";
-import { nextFile } from "../../../state/units/next-file.js";
-import { podOf } from "../../../state/units/pods.js";
-import type { UnitModels } from "../../../state/units/unit-models.js";
-import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { TrackedNames } from "../../../state/view/tracked-names.js";
-import { unreadableOfUnit } from "../../../state/view/unreadable.js";
-import { destroyOps, putOp, requestOp, unchanged } from "../../../state/writes/registry.js";
+import { Attempts } from "../../engine/attempts.js";
+import { commit } from "../../engine/commit.js";
+import type { Controller } from "../../engine/engine.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { podOf } from "../../state/units/pods.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { TrackedNames } from "../../state/view/tracked-names.js";
+import { unreadableOfUnit } from "../../state/view/unreadable.js";
+import { destroyOps, putOp, unchanged } from "../../state/writes/registry.js";
 import { confirmations, containerChanges } from "./container-records.js";
+import { containerOps } from "./member-writes.js";
 
 /** The parts of the daemon that {@link PodController} uses. */
 export interface PodControllerOptions {
@@ -25,7 +24,10 @@ export interface PodControllerOptions {
   readonly log: Logger;
 }
 
-/** Keeps one unit in the cluster for each container in a pod's file, and no others. */
+/**
+ * Completes the pods that were written without their containers: by a manager of release 0.7.0, by two
+ * writers at once, or in a transaction that the containers did not fit into.
+ */
 export class PodController implements Controller {
   readonly #options: PodControllerOptions;
   readonly #pods: TrackedNames;
@@ -74,22 +76,15 @@ export class PodController implements Controller {
   }
 
   async #update(pod: string, leadership: number): Promise<undefined> {
-    const { keys, view, models } = this.#options;
-    const changes = containerChanges(pod, view, models);
+    const changes = containerChanges(pod, this.#options);
     if (changes.length === 0) return this.#confirm(pod, leadership);
-    // These two causes apply only to the containers that their deployment has named.
-    const ofPod = currentRunOf(view, pod)?.cause ?? "unknown";
-    const cause = ofPod === "resume" || ofPod === "direct" ? "deploy" : ofPod;
-    const success = changes.flatMap(({ name, file, desired }) => [
-      ...(file ? [putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file)))] : []),
-      ...(desired ? [requestOp({ keys, view }, name, desired, { cause })] : []),
-    ]);
+    const success = changes.flatMap((change) => containerOps(change, this.#options));
     await this.#write(leadership, [pod, ...changes.map(({ name }) => name)], success);
   }
 
   async #confirm(pod: string, leadership: number): Promise<undefined> {
-    const { keys, view, models } = this.#options;
-    const records = confirmations(pod, view, models);
+    const { keys } = this.#options;
+    const records = confirmations(pod, this.#options);
     if (records.length === 0) return;
     const success = records.map(([name, record]) =>
       putOp(keys.desired(name), encodeRecord("desired", record)),
