@@ -14,7 +14,7 @@ import { addDashboard } from "./commands/dashboard/index.js";
 import { addRollouts } from "./commands/deploy.js";
 import { discoveryCommand } from "./commands/discovery.js";
 import { addDocker } from "./commands/docker/index.js";
-import { addDoctor } from "./commands/doctor.js";
+import { addDoctor } from "./commands/doctor/index.js";
 import { addEvents } from "./commands/events.js";
 import { execCommand } from "./commands/exec.js";
 import { fdForward } from "./commands/fd-forward.js";

@@ -1,9 +1,9 @@
 import type { Finding } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context } from "../command-context.js";
-import { Exit } from "../errors.js";
-import { formatOption } from "../output/format-option.js";
-import { addAccept } from "./doctor-accept.js";
+import type { Context } from "../../command-context.js";
+import { Exit } from "../../errors.js";
+import { formatOption } from "../../output/format-option.js";
+import { addAccept } from "./accept.js";
 
 /** The text lists this many findings of each kind. */
 const LISTED_MAX = 10;

@@ -1,9 +1,9 @@
 import type { AcceptedFinding, Finding } from "@flotilla/client";
 import { isAcceptable, isPast } from "@flotilla/client/internal";
 import type { Command } from "commander";
-import type { Context } from "../command-context.js";
-import { formatOption } from "../output/format-option.js";
-import { type Columns, rowsText } from "../output/rows.js";
+import type { Context } from "../../command-context.js";
+import { formatOption } from "../../output/format-option.js";
+import { type Columns, rowsText } from "../../output/rows.js";
 
 type Row = Finding & Partial<AcceptedFinding>;
 

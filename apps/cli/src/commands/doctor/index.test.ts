@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { shortened } from "./doctor.js";
+import { shortened } from "./index.js";
 
 it("prints ten findings of a kind, and still prints the first of another kind", () => {
   const finding = (code, where, cause?) => ({ code, where, id: `${code}:${where}`, cause });
