@@ -49,7 +49,7 @@ export async function startCheckpointWorld() {
       findKeptJournals: async () => undefined,
       keepReplacedCopy: async () => [],
       deleteJournals: async () => {},
-      measure: async (parts) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
+      measure: async ({ parts }) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
       estimatePause: async () => 0,
       openCopy: async () => undefined,
       check: async () => {},

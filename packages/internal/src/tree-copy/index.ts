@@ -16,4 +16,4 @@ export {
   type Version,
 } from "./scan.js";
 export { TAR_METADATA } from "./tar-metadata.js";
-export { TreeCopier } from "./tree-copier.js";
+export { type Reuse, TreeCopier } from "./tree-copier.js";

@@ -1,13 +1,11 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { assemble } from "./assemble.js";
 import type { Piece } from "./copy-batch.js";
 import { hollow } from "./hollow.js";
 import { run } from "./programs.js";
-import { type Listing, parseListing, rawPath, splitPath, type Version } from "./scan.js";
-
-/** Equals no real version, so the next copy replaces its entry. */
-const UNKNOWN: Version = "?";
+import { isSame, readListing, saveListing } from "./saved-listing.js";
+import { type Listing, rawPath, splitPath, type Version } from "./scan.js";
 
 /** A tree as a scan has found it. */
 export interface Survey {
@@ -31,7 +29,7 @@ export class Skeleton {
     this.#tree = join(directory, "tree");
     this.#listingFile = join(directory, "listing");
     const exists = existsSync(this.#listingFile) && existsSync(this.#tree);
-    this.#saved = exists ? parseListing(readFileSync(this.#listingFile)) : new Map();
+    this.#saved = exists ? readListing(this.#listingFile) : new Map();
   }
 
   /** Returns the entries that differ from the skeleton, and the directories above them. */
@@ -93,19 +91,11 @@ export class Skeleton {
   ): Promise<void> {
     if (changes.size > 0) {
       await hollow([...changes.keys()].map((path) => `${rawPath(target)}/${path}`));
-      const entries = [...listing].map(([path, version]) => {
-        const isKnown = !changes.has(path) || isSaved(version);
-        return `${isKnown ? version : UNKNOWN}\0${path}\0`;
-      });
-      writeFileSync(this.#listingFile, entries.join(""), "latin1");
+      const isKnown = (version: Version, path: string): boolean =>
+        !changes.has(path) || isSaved(version);
+      saveListing(this.#listingFile, listing, isKnown);
     }
     renameSync(target, this.#tree);
     if (changes.size > 0) await run(["sync", "--file-system", "--", this.#tree]);
   }
-}
-
-/** Compares versions without their devices, whose numbers may change at a boot. */
-function isSame(saved: Version | undefined, present: Version): boolean {
-  const device = / \d+:/;
-  return saved === present || saved?.replace(device, " ") === present.replace(device, " ");
 }

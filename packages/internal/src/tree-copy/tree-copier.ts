@@ -3,9 +3,11 @@ import { join } from "node:path";
 import { assemble } from "./assemble.js";
 import { ambiguousInodes, copyBatch, type Piece } from "./copy-batch.js";
 import { type Demand, demandOf, portionOf } from "./demand.js";
+import { EarlierCopy, type EarlierPaths } from "./earlier-copy.js";
 import { FileSystems } from "./file-systems.js";
 import { type LostAttribute, lostAttribute } from "./lost-attributes.js";
 import { findMovedDirectory } from "./moved-directories.js";
+import { saveListing } from "./saved-listing.js";
 import {
   bytesOf,
   factsOf,
@@ -22,6 +24,19 @@ import {
   type Version,
 } from "./scan.js";
 import { Skeleton, type Survey } from "./skeleton.js";
+
+/** The copies that spare a new one its unchanged files. All paths are on the target's file system. */
+export type Reuse =
+  | {
+      /** A directory for {@link TreeCopier.keep}. The files that are unchanged since are only placeholders. */
+      readonly skeleton: string;
+    }
+  | {
+      /** The copy with which the target shares the files that are unchanged since. */
+      readonly earlier?: EarlierPaths | undefined;
+      /** The file that gets the finished target's listing, so that it can be an earlier copy in turn. */
+      readonly listing?: string;
+    };
 
 /** Each entry of a batch may need an open directory. */
 const BATCH_ENTRIES = 900;
@@ -44,6 +59,8 @@ export class TreeCopier {
   /** The versions that were so recent when they were copied that they may stand for several contents. */
   readonly #unsettled = new Set<Version>();
   readonly #skeleton: Skeleton | undefined;
+  readonly #earlier: EarlierCopy | undefined;
+  readonly #listingFile: string | undefined;
   #survey: Survey = { listing: new Map(), changes: new Map() };
   /** When the latest sync began. */
   #syncedAt = 0;
@@ -53,8 +70,12 @@ export class TreeCopier {
   #isMeasured = false;
   #batches = 0;
 
-  constructor(source: string, target: string, excluded: readonly string[], skeleton?: string) {
-    this.#skeleton = skeleton === undefined ? undefined : new Skeleton(skeleton);
+  constructor(source: string, target: string, excluded: readonly string[], reuse: Reuse = {}) {
+    if ("skeleton" in reuse) this.#skeleton = new Skeleton(reuse.skeleton);
+    else {
+      this.#earlier = reuse.earlier && new EarlierCopy(reuse.earlier);
+      this.#listingFile = reuse.listing;
+    }
     this.#source = source;
     this.#target = target;
     this.#excluded = excluded;
@@ -68,7 +89,8 @@ export class TreeCopier {
   async measure(): Promise<Demand> {
     await this.#scan(true);
     this.#isMeasured = true;
-    return demandOf(rawPath(this.#source), this.#survey.changes, this.#syncedAt);
+    const changes = [...this.#survey.changes].filter((entry) => !this.#earlier?.has(...entry));
+    return demandOf(rawPath(this.#source), new Map(changes), this.#syncedAt);
   }
 
   /** Copies the changes while writers run. Returns the milliseconds that this took, without the scan. */
@@ -137,6 +159,7 @@ export class TreeCopier {
     const places = { target: this.#target, work: this.#work };
     if (this.#skeleton) await this.#skeleton.assemble(this.#survey, this.#pieces, places);
     else await assemble(listing, this.#pieces, places);
+    if (this.#listingFile) saveListing(this.#listingFile, listing, (one) => this.#isExact(one));
 
     let placeholders = 0;
     for (const [path, version] of listing) {
@@ -147,14 +170,17 @@ export class TreeCopier {
 
   /** Makes the finished target the skeleton. Unless its content `isSaved`, the next copy repeats the changes. */
   async keep(isSaved: boolean): Promise<void> {
-    const isExact = (version: Version): boolean =>
-      isSettled(version, this.#syncedAt - this.#lagMs) &&
-      this.#pieces.get(version)?.lostAttribute === undefined;
     await this.#skeleton?.keep(
       this.#survey,
       this.#target,
-      (version) => isSaved && isExact(version),
+      (version) => isSaved && this.#isExact(version),
     );
+  }
+
+  /** Tells whether the copy of a version equals the source for as long as that keeps the version. */
+  #isExact(version: Version): boolean {
+    const isWhole = this.#pieces.get(version)?.lostAttribute === undefined;
+    return isWhole && isSettled(version, this.#syncedAt - this.#lagMs);
   }
 
   /** Surveys the source. A live pass syncs it first, so that the later ones notice every write. */
@@ -185,8 +211,8 @@ export class TreeCopier {
       if (!this.#pieces.has(version)) missing.set(version, path);
     }
 
-    const all = [...missing.values()];
-    if (all.length === 0) return [];
+    if (missing.size === 0) return [];
+    const all = this.#shareUnchanged(missing);
     const ambiguous = ambiguousInodes(listing);
     const root = rawPath(this.#source);
     const shared = { root, contents: this.#contents, ambiguous, listing, isLive };
@@ -197,6 +223,22 @@ export class TreeCopier {
       for (const [path, piece] of pieces) this.#pieces.set(listing.get(path)!, piece);
     }
     return [...missing.keys()].filter((version) => this.#pieces.has(version));
+  }
+
+  /** Takes the pieces that the earlier copy has. Returns the paths of the other entries. */
+  #shareUnchanged(missing: ReadonlyMap<Version, string>): string[] {
+    if (this.#earlier === undefined) return [...missing.values()];
+    const directory = join(this.#work, `${this.#batches++}`);
+    mkdirSync(directory);
+
+    const prefix = rawPath(directory);
+    const others: string[] = [];
+    for (const [version, path] of missing) {
+      const piece = `${prefix}/${this.#pieces.size}`;
+      if (this.#earlier.link(path, version, piece)) this.#pieces.set(version, { path: piece });
+      else others.push(path);
+    }
+    return others;
   }
 
   /** Copies the files that have taken the place of listed ones. A file that is saved by a rename never was absent. */

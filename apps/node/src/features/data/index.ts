@@ -66,7 +66,7 @@ import { askMachines, sessionRoute } from "./machine/routes.js";
 import { Sessions } from "./machine/sessions.js";
 import { WriterStops } from "./machine/writer-stops.js";
 import { PlaceReports } from "./place-reports.js";
-import { CHECKPOINT_KINDS } from "./records.js";
+import { CHECKPOINT_KINDS, readyIds } from "./records.js";
 import { dataRoutes } from "./routes.js";
 import { sharingFindings } from "./sharing.js";
 
@@ -176,7 +176,7 @@ async function openData(
 
   // Every machine pauses its own units, captures and replaces its own data, and reports its real paths.
   const writerStops = new WriterStops(log);
-  const disk = new CheckpointDisk(volumes.local, resolve(directory.path));
+  const disk = new CheckpointDisk(volumes.local, resolve(directory.path), () => readyIds(view));
   const flusher = new Flusher(directory.commands);
   const machine = {
     view,

@@ -182,6 +182,14 @@ export function checkpointsOf(view: ClusterView, project: string): Checkpoint[] 
     );
 }
 
+/** Lists the IDs of the checkpoints of all projects that can be restored, newest first. */
+export function readyIds(view: ClusterView): string[] {
+  return [...view.records.checkpoint]
+    .filter(([, { value }]) => value.state === "ready")
+    .sort(([, a], [, b]) => b.createRevision - a.createRevision)
+    .map(([id]) => id);
+}
+
 /** Returns the machines that have a record's parts or targets. */
 export function machinesOf({
   parts,

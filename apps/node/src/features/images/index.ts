@@ -52,6 +52,7 @@ import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
+export { safeFreeBytes } from "./garbage/disk-level.js";
 export { imagesIn, neededImages, pinnedImages } from "./pins.js";
 export {
   adoptTags,

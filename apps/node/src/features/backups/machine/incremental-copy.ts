@@ -113,7 +113,8 @@ export class IncrementalCopy implements Copy {
     if (!isUsable) await skeletons.reset(item.key, signal);
 
     await mkdir(target);
-    this.#live = new LiveCopy(source, target, excluded, signal, skeletons.directoryOf(item.key));
+    const skeleton = skeletons.directoryOf(item.key);
+    this.#live = new LiveCopy(source, target, excluded, signal, { skeleton });
     return this.#live;
   }
 

@@ -47,29 +47,29 @@ function open() {
   const create = ({ name }, fill) => fill(mkdirSync(join(root, name), { recursive: true }));
   const local = { disk: { create, pool: { directory: join(root, "data/volumes/.pool") } } };
   const part = { name: path, path, machine: "m1", method: "copy", pause: "stop" };
-  return { disk: new CheckpointDisk(local, join(root, "data")), part, root };
+  return { disk: new CheckpointDisk(local, join(root, "data"), () => []), part, root };
 }
 
 it("refuses a checkpoint whose rollback would not fit", async () => {
   const { disk, part } = open();
   leaveRoomFor(1);
-  await expect(disk.measure([part], undefined, signal)).rejects.toThrow(
+  await expect(disk.measure({ parts: [part] }, signal)).rejects.toThrow(
     "for the checkpoint and its rollback",
   );
   leaveRoomFor(2);
-  await disk.measure([part], undefined, signal);
+  await disk.measure({ parts: [part] }, signal);
 });
 
 it("needs room for one more copy in a rollback, and does not measure the data that it replaces", async () => {
   const { disk, part } = open();
-  await disk.check([], { from: ID, targets: [] }, signal);
+  await disk.check({ parts: [], staged: { from: ID, targets: [] } }, signal);
   await disk.copy(ID, part, signal);
   const source = { ...part, sizeBytes: DATA_BYTES };
   const staged = { from: ID, targets: [{ source, name: part.name, inPlace: part }] };
   leaveRoomFor(0);
-  await expect(disk.check([part], staged, signal)).rejects.toThrow("MiB are free");
+  await expect(disk.check({ parts: [part], staged }, signal)).rejects.toThrow("MiB are free");
   leaveRoomFor(1);
-  expect(await disk.check([part], staged, signal)).toEqual({});
+  expect(await disk.check({ parts: [part], staged }, signal)).toEqual({});
 });
 
 it("leaves a spared path as it is, and restores the rest", async () => {

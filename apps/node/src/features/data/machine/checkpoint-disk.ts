@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { mkdir, realpath, rename, stat } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, realpath, rename, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
 import { isWithin } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
@@ -24,11 +25,13 @@ import { dropSpare } from "./kept-files.js";
 import { EARLIER } from "./marks.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
 import { moveJournalsAside } from "./replaced-journals.js";
-import { Room } from "./room.js";
+import { NoRoom, Room } from "./room.js";
 
 /** The facts of a record that is filled from a backup. */
 type Restore = CheckpointRecord["restore"];
 type Staged = CheckpointRecord["staged"];
+/** The data that an attempt captures and stages on this machine. */
+type Work = Pick<CheckpointRecord, "parts" | "staged" | "isDefault">;
 /** Bytes, by the name of a part. */
 type Sizes = Record<string, number>;
 
@@ -38,6 +41,8 @@ interface SpaceCheck {
   readonly room: Room;
   /** Measures a part's live files in bytes, at most once. */
   readonly sizeOf: (part: Part) => Promise<number>;
+  /** Returns the bytes that a part's capture writes. */
+  readonly costOf: (part: Part) => Promise<number>;
   /** The directory that gets new volume copies. */
   readonly volumes: string;
   /** The directory that gets captured files. */
@@ -59,6 +64,9 @@ const OPT_OUT =
  * The data of attempts on this machine's disk. A part is a snapshot in the pool, or files in
  * `checkpoints/ID`. A target is a new volume copy, or files that wait near the ones they replace.
  *
+ * A part that was copied live has a listing beside it, and the next checkpoint shares its unchanged files as
+ * hard links. Nothing writes to a checkpoint's files, and a target always gets copies of them.
+ *
  * A part's `id` names the volume copy with its live files, and a host path has none. Its `path` is set only
  * if those files are outside the directories that Flotilla manages.
  *
@@ -67,8 +75,11 @@ const OPT_OUT =
 export class CheckpointDisk {
   readonly #local: LocalVolumes;
   readonly #dataDirectory: string;
+  readonly #listReady: () => readonly string[];
 
-  constructor(local: LocalVolumes, dataDirectory: string) {
+  /** `listReady` returns the IDs of the committed checkpoints, newest first. Only their files are sure to be synced. */
+  constructor(local: LocalVolumes, dataDirectory: string, listReady: () => readonly string[]) {
+    this.#listReady = listReady;
     this.#local = local;
     this.#dataDirectory = dataDirectory;
   }
@@ -77,8 +88,8 @@ export class CheckpointDisk {
    * Throws unless the parts can be kept, and the targets staged as well. Without `staged`, the parts are
    * the checkpoint of an upgrade, and its rollback must fit too. Returns the sizes that it had to measure.
    */
-  async check(parts: readonly Part[], staged: Staged, signal: AbortSignal): Promise<Sizes> {
-    const room = new Room(signal);
+  async check(work: Work, signal: AbortSignal): Promise<Sizes> {
+    const { parts, staged, isDefault = false } = work;
     const sizes: Sizes = {};
     const sizeOf = async (part: Part): Promise<number> =>
       (sizes[part.name] ??= await this.#sizeOf(part, signal));
@@ -87,10 +98,22 @@ export class CheckpointDisk {
     await makeDirectories(volumes);
     await makeDirectories(checkpoints, 0o700);
 
-    const space = { room, sizeOf, volumes, checkpoints };
-    await this.#checkCapture(parts, staged?.targets ?? [], space);
-    if (staged === undefined) await this.#checkLaterRollback(parts, space);
-    else await this.#checkTargets(staged, space);
+    const checkWith = async (costOf: SpaceCheck["costOf"]): Promise<void> => {
+      const room = new Room(signal, { sparesDisk: isDefault });
+      const space = { room, sizeOf, costOf, volumes, checkpoints };
+      await this.#checkCapture(parts, staged?.targets ?? [], space);
+      if (staged === undefined) await this.#checkLaterRollback(parts, space);
+      else await this.#checkTargets(staged, space);
+    };
+
+    // Finding the changes takes a sync and a process, so it is left to the case that needs it.
+    await checkWith(sizeOf).catch((error: unknown) => {
+      if (!(error instanceof NoRoom)) throw error;
+      const targets = staged?.targets ?? [];
+      return checkWith(
+        async (part) => (await this.#measureChanges(part, targets, signal)) ?? sizeOf(part),
+      );
+    });
     return sizes;
   }
 
@@ -98,14 +121,14 @@ export class CheckpointDisk {
   async #checkCapture(
     parts: readonly Part[],
     targets: readonly Target[],
-    { room, sizeOf, checkpoints }: SpaceCheck,
+    { room, costOf, checkpoints }: SpaceCheck,
   ): Promise<void> {
     for (const part of parts) {
       const { path } = await this.#liveFilesOf(part);
       await this.#checkPlace(part, path);
       if (part.method !== "copy") continue;
       const isLinked = isReplaced(part, targets) && (await this.#canLink(part, path));
-      if (!isLinked) await room.add(path, checkpoints, await sizeOf(part));
+      if (!isLinked) await room.add(path, checkpoints, await costOf(part));
     }
   }
 
@@ -152,9 +175,9 @@ export class CheckpointDisk {
   }
 
   /** Like {@link CheckpointDisk.check}, but returns the size of every part. */
-  async measure(parts: readonly Part[], staged: Staged, signal: AbortSignal): Promise<Sizes> {
-    const sizes = await this.check(parts, staged, signal);
-    for (const part of parts) sizes[part.name] ??= await this.#sizeOf(part, signal);
+  async measure(work: Work, signal: AbortSignal): Promise<Sizes> {
+    const sizes = await this.check(work, signal);
+    for (const part of work.parts) sizes[part.name] ??= await this.#sizeOf(part, signal);
     return sizes;
   }
 
@@ -194,7 +217,34 @@ export class CheckpointDisk {
     const excluded = excludedPaths(part, path);
     const target = this.#capturedPathOf(id, part);
     await makeDirectories(target);
-    return new LiveCopy(path, target, excluded, signal);
+    const reuse = { earlier: await this.#findEarlier(part), listing: this.#listingOf(id, part) };
+    return new LiveCopy(path, target, excluded, signal, reuse);
+  }
+
+  /** Returns the bytes that {@link CheckpointDisk.openCopy} would write, unless it would share no file. */
+  async #measureChanges(
+    part: Part,
+    targets: readonly Target[],
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
+    const { path } = await this.#liveFilesOf(part);
+    const earlier = await this.#findEarlier(part);
+    if (!earlier || isReplaced(part, targets) || !(await canCopyLive(path))) return undefined;
+
+    await using unused = await mkdtempDisposable(join(tmpdir(), "flotilla-measure-"));
+    const excluded = excludedPaths(part, path);
+    await using copy = new LiveCopy(path, unused.path, excluded, signal, { earlier });
+    return (await copy.measure()).bytes;
+  }
+
+  /** Finds the newest copy of a part that a new checkpoint can share files with. */
+  async #findEarlier(part: Part): Promise<{ tree: string; listing: string } | undefined> {
+    for (const id of this.#listReady()) {
+      const listing = this.#listingOf(id, part);
+      if ((await typeOf(listing)) === "missing") continue;
+      return { tree: this.#capturedPathOf(id, part), listing };
+    }
+    return undefined;
   }
 
   /**
@@ -456,6 +506,10 @@ export class CheckpointDisk {
     const { name, method } = part;
     if (method === "snapshot") return this.#local.disk.pool.pathOf(snapshotOf(id, part));
     return join(this.#directoryOf(id), name.startsWith("/") ? `.path-${hashOf(name)}` : name);
+  }
+
+  #listingOf(id: string, { name }: Part): string {
+    return join(this.#directoryOf(id), `.listing-${hashOf(name)}`);
   }
 
   #journalsOf(id: string, { name }: Target): string {

@@ -24,7 +24,7 @@ async function stageRollback({ name = "library", hasOwnDisk = false, before = ":
   sh("mkdir -p library/album node/checkpoints; echo saved | tee library/index library/album/a");
   if (hasOwnDisk) sh("mount -t tmpfs none node; mkdir node/checkpoints");
 
-  const disk = new CheckpointDisk({}, join(root, "node"));
+  const disk = new CheckpointDisk({}, join(root, "node"), () => []);
   const path = join(root, name);
   const part = { name: path, path, machine: "m1", method: "copy", pause: "stop" };
   const target = { source: part, name: path, inPlace: part };

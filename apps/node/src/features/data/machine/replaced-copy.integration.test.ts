@@ -36,7 +36,7 @@ it.for([
     sh("mkdir dir; echo 1 | tee file dir/file; touch -r dir/file file");
 
     const local = { disk: volumes, expect: async (one) => volumes.pathOf(one) };
-    const disk = new CheckpointDisk(local, root);
+    const disk = new CheckpointDisk(local, root, () => []);
     const id = newCopyId();
     const part = { ...copy, machine: "m1", method, pause: "stop" };
     await disk.flush([part]);

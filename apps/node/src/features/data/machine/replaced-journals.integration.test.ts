@@ -44,7 +44,7 @@ async function commit(content: string, more = {}) {
     log,
     machineId: "m2",
     writerStops: { block: () => {} },
-    disk: new CheckpointDisk({ disk: { pool: {} } }, `${root}/node`),
+    disk: new CheckpointDisk({ disk: { pool: {} } }, `${root}/node`, () => []),
     layerOf: () => `${root}/layer`,
     closing: signal,
   });

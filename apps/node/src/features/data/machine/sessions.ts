@@ -73,7 +73,7 @@ export class Sessions {
   ): Promise<Report> {
     const record = this.#ownShare(whole);
     if (operation === "check") {
-      return { sizes: await this.#options.disk.check(record.parts, record.staged, signal) };
+      return { sizes: await this.#options.disk.check(record, signal) };
     }
     if (operation === "estimate") {
       return { pausedMs: await this.#options.disk.estimatePause(record.parts, signal) };
@@ -168,7 +168,7 @@ export class Sessions {
     const { capture } = session;
     switch (operation) {
       case "prepare":
-        return restore ? {} : { sizes: await disk.measure(parts, record.staged, signal) };
+        return restore ? {} : { sizes: await disk.measure(record, signal) };
       case "quiesce": {
         const isAwaited: UnitFilter = (model) => isBatchOrOneOff(model) && capture.stops(model);
         session.jobBlock ??= writerStops.block(isAwaited, restore ? REPLACING : PAUSED);

@@ -13,9 +13,18 @@ const HYSTERESIS = 1.2;
 
 /** Classifies a disk. The thresholds are shares of a small disk, and fixed sizes on a large one. */
 export function diskLevel({ totalBytes, freeBytes }: DiskSpace, before: DiskLevel): DiskLevel {
-  const full = Math.min(0.1 * totalBytes, 2 * GIB) * (before === "full" ? HYSTERESIS : 1);
+  const full = fullBytes(totalBytes) * (before === "full" ? HYSTERESIS : 1);
   const low = Math.min(0.25 * totalBytes, 5 * GIB) * (before === "ok" ? 1 : HYSTERESIS);
   return freeBytes < full ? "full" : freeBytes < low ? "low" : "ok";
+}
+
+/** Returns the free space with which a disk is not `full`, whatever its level was before. */
+export function safeFreeBytes(totalBytes: number): number {
+  return fullBytes(totalBytes) * HYSTERESIS;
+}
+
+function fullBytes(totalBytes: number): number {
+  return Math.min(0.1 * totalBytes, 2 * GIB);
 }
 
 /** Tells whether a machine's record reports disk pressure. */

@@ -201,7 +201,7 @@ describe.runIf(canCopy)("a live copy", { timeout: 120_000 }, () => {
     const skeleton = empty();
     async function copyAgain(beforePause = "") {
       const target = empty();
-      await using copy = new LiveCopy(tree, target, [], signal, skeleton);
+      await using copy = new LiveCopy(tree, target, [], signal, { skeleton });
       await copy.catchUp();
       sh(tree, beforePause);
       await copy.copyLast();

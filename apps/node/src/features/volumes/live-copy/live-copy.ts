@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline";
-import { catchUp, type Demand, type LostAttribute } from "@flotilla/internal/tree-copy";
+import { catchUp, type Demand, type LostAttribute, type Reuse } from "@flotilla/internal/tree-copy";
 import { ownProgram, type Program, startProgram } from "../run-program.js";
 
 /**
@@ -17,18 +17,17 @@ export class LiveCopy implements AsyncDisposable {
 
   /**
    * `source` is a real path. `excluded` has real paths, and patterns for names. `target` is an empty directory,
-   * which the caller deletes after a failure. With a `skeleton`, which is a directory on the target's file
-   * system, the files that are unchanged since {@link LiveCopy.keep} are only placeholders in the target.
+   * which the caller deletes after a failure.
    */
   constructor(
     source: string,
     target: string,
     excluded: readonly string[],
     signal: AbortSignal,
-    skeleton = "",
+    reuse: Reuse = {},
   ) {
     signal.throwIfAborted();
-    const command = [...ownProgram("live-copy"), source, target, skeleton];
+    const command = [...ownProgram("live-copy"), source, target, JSON.stringify(reuse)];
     // Killing it would leave its own children running.
     this.#program = startProgram([...command, ...excluded], new AbortController().signal);
     this.#answers = createInterface({ input: this.#program.stdout })[Symbol.asyncIterator]();

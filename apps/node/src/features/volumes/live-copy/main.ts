@@ -1,12 +1,12 @@
 /**
- * Copies a tree for `LiveCopy`. Its arguments are the source, the target, the skeleton or "", and the exclusions.
+ * Copies a tree for `LiveCopy`. Its arguments are the source, the target, its `Reuse` as JSON, and the exclusions.
  * Each line of its input names a step of `TreeCopier`, and gets the step's result as a line of JSON.
  */
 import { createInterface } from "node:readline";
 import { messageOf } from "@flotilla/internal";
 import { endPrograms, TreeCopier } from "@flotilla/internal/tree-copy";
 
-const [source = "", target = "", skeleton, ...excluded] = process.argv.slice(2);
+const [source = "", target = "", reuse = "{}", ...excluded] = process.argv.slice(2);
 const lines = createInterface({ input: process.stdin });
 
 // The input also ends if flotillad is killed. No cp may then write to a directory that is being deleted.
@@ -27,7 +27,7 @@ function runStep(copier: TreeCopier, line: string): Promise<unknown> {
 }
 
 try {
-  const copier = new TreeCopier(source, target, excluded, skeleton || undefined);
+  const copier = new TreeCopier(source, target, excluded, JSON.parse(reuse));
   for await (const line of lines) {
     const result = await runStep(copier, line);
     process.stdout.write(`${JSON.stringify(result ?? null)}\n`);
