@@ -38,12 +38,12 @@ function stoppedUnits(view: ClusterView): Set<string> {
   return units;
 }
 
-/** Lists the checkpoints that would be lost with each machine. */
+/** Lists the checkpoints that would be lost with each machine. A default one keeps no machine. */
 function storedCheckpoints(view: ClusterView): StoredData[] {
   return [...view.records.checkpoint.values()].flatMap(({ value }) => {
     const what = `a part of the checkpoint of revision ${value.revision} of project ${value.project}`;
     const hint = `run flotilla compose -p ${value.project} rm-checkpoint ${value.revision}`;
-    const machines = value.state === "ready" ? machinesOf(value) : [];
+    const machines = value.state === "ready" && !value.isDefault ? machinesOf(value) : [];
     return machines.map((machine) => ({ machine, what, isUnused: true, hint }));
   });
 }
