@@ -4,7 +4,8 @@ import { closeSync, openSync } from "node:fs";
 import { openPseudoTerminal } from "@flotilla/container";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { canRunImages, writeFiles } from "../images/support.js";
+import { startClientRegistry } from "../images/client-registry.js";
+import { canRunImages } from "../images/support.js";
 import {
   BUSYBOX,
   canRunNetworkCluster,
@@ -19,23 +20,6 @@ let cluster: NetworkCluster;
 /** On the test network's client, which gets the address after those of the machines. */
 const REGISTRY = "10.77.0.4:5000";
 
-async function startRegistry(): Promise<AsyncDisposable> {
-  const storage = { filesystem: { rootdirectory: writeFiles(cluster.root, {}) } };
-  const settings = JSON.stringify({ version: "0.1", storage, http: { addr: REGISTRY } });
-  const directory = writeFiles(cluster.root, { "registry.yml": settings });
-  const [command, ...enter] = cluster.client.enter;
-  const args = [...enter, "docker-registry", "serve", `${directory}/registry.yml`];
-  const server = spawn(command, args, { stdio: "ignore" });
-  const exited = once(server, "exit");
-  await waitFor("the registry", async () => (await cluster.onClient("curl", REGISTRY)).code === 0);
-  return {
-    async [Symbol.asyncDispose]() {
-      server.kill("SIGKILL");
-      await exited;
-    },
-  };
-}
-
 /** The commands run on n1, so these services are always on another machine. */
 const ON_N3 = { image: BUSYBOX, command: ["sleep", "1000"], "x-flotilla": { machine: "n3" } };
 const STATES = "flotilla compose ps -a --format '{{.Service}} {{.State}} {{.ExitCode}}'";
@@ -49,7 +33,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
 
   it("an application with PostgreSQL is installed, upgraded, backed up and restored", async () => {
     await loadBase(cluster, "postgres");
-    await using _registry = await startRegistry();
+    await using _registry = await startClientRegistry(cluster, REGISTRY);
     const image = `${REGISTRY}/wiki:stable`;
     const vendor = shellProject(
       cluster,
