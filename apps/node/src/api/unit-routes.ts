@@ -18,7 +18,7 @@ import { waitForBacklog } from "../engine/placement/backlog.js";
 import {
   FileReplacements,
   type FileReplacementsOptions,
-} from "../engine/successors/file-replacements.js";
+} from "../engine/replacements/file-replacements.js";
 import { NodeError } from "../errors.js";
 import { standbyWarnings } from "../state/data/local-data.js";
 import { departuresOf } from "../state/placement/departures.js";

@@ -11,7 +11,7 @@ import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import { FailoverBrake } from "../engine/failover/failover-brake.js";
 import { countLateMachines } from "../engine/failover/late-machines.js";
-import { Successors } from "../engine/successors/successors.js";
+import { Successors } from "../engine/replacements/successors.js";
 import type { FeatureContext } from "../features/feature.js";
 import { withPodMembers } from "../features/pods/index.js";
 import { probeMachine } from "../probe-machine.js";

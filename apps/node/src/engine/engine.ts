@@ -34,7 +34,7 @@ export interface EngineOptions {
   readonly brake?: { assess(): Promise<number | undefined> } | undefined;
   /** Returns the actions of a plan that may be written now: see `ShutdownGate`. */
   readonly admit?: (actions: readonly Action[]) => readonly Action[];
-  /** Runs after all controllers, to write what they have asked for: see `SuccessorController`. */
+  /** Runs after all controllers, to write what they have asked for: see `ReplacementController`. */
   readonly afterControllers?: Controller;
   /** Without it, every plan is written whole. */
   readonly window?: PlacementWindow;
@@ -157,7 +157,7 @@ export class Engine implements AsyncDisposable {
     await this.#place(leadership);
     const controllers = new Map(this.#controllers);
     const { afterControllers } = this.#options;
-    if (afterControllers) controllers.set("successors", afterControllers);
+    if (afterControllers) controllers.set("replacements", afterControllers);
     const wait = await this.#attempts.each(controllers.keys(), async (name) => {
       await prepare?.();
       return controllers.get(name)?.run(leadership);

@@ -7,13 +7,14 @@ import type { FailoverBrake } from "./failover/failover-brake.js";
 import { LeftoverStates } from "./failover/leftover-states.js";
 import { parseAhead } from "./parse-ahead.js";
 import { PlacementWindow } from "./placement/placement-window.js";
+import type { FetchImages } from "./replacements/image-fetches.js";
+import { ReplacementController } from "./replacements/replacement-controller.js";
+import { ShutdownGate } from "./replacements/shutdown-gate.js";
+import type { Successors } from "./replacements/successors.js";
 import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
 import { RolloutController } from "./rollouts/rollout-controller.js";
 import { RosterController } from "./roster/roster-controller.js";
-import { ShutdownGate } from "./successors/shutdown-gate.js";
-import { type FetchImages, SuccessorController } from "./successors/successor-controller.js";
-import type { Successors } from "./successors/successors.js";
 import { TimerController } from "./timers/timer-controller.js";
 
 /** The options of {@link startEngine}. */
@@ -34,13 +35,14 @@ export function startEngine(options: StartEngineOptions): Engine {
   const logOf = (part: string) => log.child({ part });
   const { successors, fetchImages } = options;
   const shutdowns = new ShutdownGate({ view, successors });
-  const afterControllers = new SuccessorController({
+  const afterControllers = new ReplacementController({
     store,
     keys,
     view,
+    models,
     successors,
     fetchImages,
-    log: logOf("successors"),
+    log: logOf("replacements"),
   });
   const engine = new Engine({
     store,

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { parseUnitName } from "@flotilla/units";
 import { pino } from "pino";
+import { ReplacementController } from "../../src/engine/replacements/replacement-controller.js";
 import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
 import { registryKeys } from "../../src/state/keys.js";
 import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
 import { newRollout } from "../../src/state/rollouts/new-rollout.js";
 import { newRollback } from "../../src/state/rollouts/rollback.js";
+import { isExtraInstance } from "../../src/state/rollouts/surge.js";
 import { UnitModels } from "../../src/state/units/unit-models.js";
 import { ClusterView } from "../../src/state/view/cluster-view.js";
 import { unitHash } from "../../src/state/writes/registry.js";
@@ -41,7 +43,7 @@ export class RolloutWorld {
   readonly #machines = ["m1", "m2", "m3"];
   readonly #store = { txn: async (request) => this.#txn(request) };
   readonly #view = new ClusterView({ store: this.#store, keys });
-  #controller;
+  #controllers;
   #nowMs = 0;
 
   static async start(faults: readonly Fault[]): Promise<RolloutWorld> {
@@ -69,6 +71,13 @@ export class RolloutWorld {
   breaks = (i, fault: Fault) => this.#faults.set(instance(i), fault);
   works = (unit, version) => this.#fate(unit, version) === "works";
   putRollout = (record) => this.#put("rollout", TEMPLATE, record);
+  /** Stores the extra instance's mark as a leader of 0.7.0 does. */
+  markAsReleased(phase) {
+    const { extraInstance } = this.#view.records;
+    const { extraHash: _extraHash, ...record } = this.record();
+    this.putRollout({ ...record, phase, surge: extraInstance.get(TEMPLATE).value });
+    extraInstance.delete(TEMPLATE);
+  }
   rollback = () => this.putRollout(newRollback(TEMPLATE, this.record(), this.#view));
   stop = (i) => this.#desire(instance(i), "loaded");
   start = (i) => this.#desire(instance(i), "launched");
@@ -118,7 +127,12 @@ export class RolloutWorld {
     const planner = new ClusterPlanner(view, models);
     const now = () => this.#nowMs;
     const store = this.#store;
-    this.#controller = new RolloutController({ store, keys, view, models, planner, log, now });
+    const parts = { store, keys, view, models, planner, log, now };
+    const successors = { takeRequests: () => new Map() };
+    this.#controllers = [
+      new RolloutController(parts),
+      new ReplacementController({ ...parts, successors }),
+    ];
   }
 
   async finish(): Promise<string> {
@@ -139,10 +153,11 @@ export class RolloutWorld {
     this.#nowMs += TICK_MS;
     for (const unit of this.instances()) this.#runAgent(unit);
     const [record, before] = [this.record(), this.#serving()];
-    await this.#controller.run(1);
+    const replicas = before.filter((unit) => !isExtraInstance(unit, this.#view));
+    for (const controller of this.#controllers) await controller.run(1);
     const after = this.#serving();
     this.fewestServing = Math.min(this.fewestServing, after.length);
-    const taken = before.filter((unit) => !after.includes(unit) && unit !== record?.surge?.unit);
+    const taken = replicas.filter((unit) => !after.includes(unit));
     if (taken.length === 0) return;
     const launched = record.units.filter(this.isLaunched);
     const others = launched.filter((unit) => !before.includes(unit));
@@ -232,10 +247,15 @@ export class RolloutWorld {
       );
     const succeeded = compare.every(holds);
     for (const { type, request } of succeeded ? success : []) {
+      if (type === "txn") {
+        this.#txn(request);
+        continue;
+      }
       const [folder, name] = text(request.key).split("/").slice(-2);
-      const kind = { units: "unit", rollouts: "rollout", desired: "desired" }[folder];
-      if (type === "delete") this.#destroy(name);
-      else this.#put(kind, name, JSON.parse(text(request.value)));
+      const kind = keys.kindIn(folder);
+      if (type === "put") this.#put(kind, name, JSON.parse(text(request.value)));
+      else if (kind === "unit") this.#destroy(name);
+      else this.#view.records[kind]?.delete(name);
     }
     return { succeeded, revision: this.#view.revision };
   }

@@ -216,7 +216,7 @@ it("still trusts a newer state after its own record is rewritten", () => {
 it("trusts every state for a unit that was replaced after its registration", () => {
   const waits = (modRevision: number) => {
     const { view, waitsAt } = withHealthyState(5, { m: 3, writer: 30 });
-    const value = { cause: "move", startedAt: 1 };
+    const value = { cause: "move", phase: "switching", startedAt: 1 };
     view.records.replacement.set("second.service/writer", { value, modRevision });
     return waitsAt(0);
   };

@@ -10,7 +10,7 @@ import {
 } from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { replacementsOf } from "../../state/rollouts/replacements.js";
+import { switchesOf } from "../../state/rollouts/replacements.js";
 import { recordedRunOf } from "../../state/runs/run-record.js";
 import { unitStatus } from "../host/unit-status.js";
 import { awaitedOffline } from "../offline/offline-plan.js";
@@ -211,7 +211,7 @@ export class StartWaits {
     const isRecent = performance.now() - atMs < (this.#ttlSecondsOf(writer) + 1) * 1_000;
     if (!isRecent) return 0;
 
-    const hasJustServed = replacementsOf(this.#options.view).some(
+    const hasJustServed = switchesOf(this.#options.view).some(
       (replacement) => replacement.unit === unit && replacement.revision > revision,
     );
     return hasJustServed ? 0 : revision;

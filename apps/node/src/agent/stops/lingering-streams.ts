@@ -1,6 +1,7 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import { switchOn } from "../../state/rollouts/replacements.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { UnitFiles } from "../host/unit-files.js";
 import { closeStreams } from "../traffic/close-streams.js";
@@ -52,7 +53,7 @@ export class LingeringStreams implements Disposable {
       this.#stopping.delete(name);
       return;
     }
-    if (this.#stopping.has(name) || !view.records.replacement.has(`${name}/${machineId}`)) return;
+    if (this.#stopping.has(name) || !switchOn(view, name, machineId)) return;
 
     const stop = new AbortController();
     this.#stopping.set(name, stop);

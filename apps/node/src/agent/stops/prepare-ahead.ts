@@ -18,7 +18,7 @@ export interface AheadHook {
 }
 
 /** The reason why a start would fail. */
-export type Problem = NonNullable<Records["successor"]["problem"]>;
+export type Problem = NonNullable<Records["replacement"]["problem"]>;
 
 /** A start to prepare. */
 export interface NextStart {

@@ -4,7 +4,8 @@ import { withLimit } from "../../limited.js";
 import { isServing } from "../../state/readiness.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { type Successor, successorsOn } from "../../state/rollouts/successors.js";
+import type { Replacement } from "../../state/rollouts/replacements.js";
+import { preparesItself, type Successor, successorsOn } from "../../state/rollouts/successors.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
 import type { UnitContext } from "../unit-context.js";
 import { prepareAhead } from "./prepare-ahead.js";
@@ -26,8 +27,8 @@ export class SuccessorPreparer implements Disposable {
   readonly #options: SuccessorPreparerOptions;
   readonly #stopListening: () => void;
   readonly #closing = new AbortController();
-  /** The preparations of the open requests, by the name and the revision of their records. */
-  readonly #running = new Map<string, AbortController>();
+  /** The preparations by the names of their records, each with the revision that has asked for it. */
+  readonly #running = new Map<string, { revision: number; cancel: AbortController }>();
   #version: number | undefined;
 
   constructor(options: SuccessorPreparerOptions) {
@@ -37,13 +38,15 @@ export class SuccessorPreparer implements Disposable {
   }
 
   /**
-   * Throws NodeError if a unit serves, and could not start here again. A restart stays on its machine,
-   * so it needs no record, and works without a quorum.
+   * Throws NodeError if a unit serves, and could not start here again. A restart that no operation has
+   * prepared is a request to this machine alone, and works without a quorum.
    */
   async prepareRestart(unit: string): Promise<void> {
     const { view, machineId, aheadHooks = [] } = this.#options;
     const content = fileOn(view, unit, machineId)?.content;
     if (content === undefined || !isServing(view.states.get(unit)?.get(machineId)?.value)) return;
+    const asked = view.records.replacement.get(`${unit}/${machineId}`)?.value;
+    if (asked?.cause === "restart" && asked.phase === "ready") return;
 
     const start = { unit, content, limitMs: RESTART_MS, signal: this.#closing.signal };
     const problem = await prepareAhead(aheadHooks, start);
@@ -58,71 +61,70 @@ export class SuccessorPreparer implements Disposable {
   [Symbol.dispose](): void {
     this.#stopListening();
     this.#closing.abort();
-    for (const preparation of this.#running.values()) preparation.abort();
+    for (const { cancel } of this.#running.values()) cancel.abort();
   }
 
   /** Begins the preparations of new requests, and aborts those of withdrawn ones. */
   #follow(): void {
     const { view, machineId, log } = this.#options;
-    const version = view.versionOf("successor");
+    const version = view.versionOf("replacement", "machine");
     if (version === this.#version || view.isSaved) return;
     this.#version = version;
 
-    const asked = successorsOn(view, machineId).filter(
-      ({ record }) => record.phase === "preparing",
-    );
-    const open = new Map(asked.map((one) => [`${one.name} ${one.revision}`, one]));
-    for (const [key, preparation] of this.#running) {
-      if (open.has(key)) continue;
-      preparation.abort();
-      this.#running.delete(key);
+    // A shutdown may stop the old run early. The successor then still needs what is being fetched.
+    const asked = new Map(successorsOn(view, machineId).map((one) => [one.name, one]));
+    for (const [name, { revision, cancel }] of this.#running) {
+      const present = asked.get(name);
+      if (present?.revision === revision || present?.record.phase === "switching") continue;
+      cancel.abort();
+      this.#running.delete(name);
     }
-    for (const [key, successor] of open) {
-      if (this.#running.has(key)) continue;
-      const preparation = new AbortController();
-      this.#running.set(key, preparation);
-      this.#prepare(successor, preparation.signal).catch((error: unknown) => {
-        if (preparation.signal.aborted) return;
-        log.warn({ unit: successor.unit, reason: messageOf(error) }, "cannot report a preparation");
+
+    for (const [name, replacement] of asked) {
+      const { unit, record, revision } = replacement;
+      if (record.phase !== "preparing" || record.next === undefined) continue;
+      if (this.#running.has(name) || !preparesItself(view, machineId)) continue;
+      const cancel = new AbortController();
+      this.#running.set(name, { revision, cancel });
+      this.#prepare(replacement, record.next, cancel.signal).catch((error: unknown) => {
+        if (cancel.signal.aborted) return;
+        log.warn({ unit, reason: messageOf(error) }, "cannot report a preparation");
       });
     }
   }
 
-  async #prepare(successor: Successor, signal: AbortSignal): Promise<void> {
-    const { aheadHooks = [] } = this.#options;
-    const { unit, record } = successor;
-    const { file, limitMs } = record;
-    const problem = await prepareAhead(aheadHooks, {
-      unit,
-      content: file.content,
-      limitMs,
-      signal,
-    });
-    const answer: Records["successor"] =
+  async #prepare(replacement: Replacement, next: Successor, signal: AbortSignal): Promise<void> {
+    const { aheadHooks = [], log } = this.#options;
+    const { unit, record } = replacement;
+    const start = { unit, content: next.file.content, limitMs: next.limitMs, signal };
+    const problem = await prepareAhead(aheadHooks, start);
+    if (problem) log.warn({ unit, reason: problem.message }, "cannot prepare a successor");
+    const answer: Records["replacement"] =
       problem === undefined
         ? { ...record, phase: "ready" }
         : { ...record, phase: "refused", problem };
 
     for (const pauseMs of RETRY_MS) {
       try {
-        return await this.#write(successor, answer, signal);
+        return await this.#write(replacement, answer, signal);
       } catch {
         await sleep(pauseMs, signal);
       }
     }
-    await this.#write(successor, answer, signal);
+    await this.#write(replacement, answer, signal);
   }
 
   async #write(
-    { name, revision }: Successor,
-    answer: Records["successor"],
+    { name, revision }: Replacement,
+    answer: Records["replacement"],
     signal: AbortSignal,
   ): Promise<void> {
-    const { store, keys } = this.#options;
-    const key = keys.of("successor", name);
+    const { store, keys, view } = this.#options;
+    if (view.records.replacement.get(name)?.modRevision !== revision) return;
+    const key = keys.of("replacement", name);
     const request = {
       compare: [unchanged(key, revision)],
-      success: [putOp(key, encodeRecord("successor", answer))],
+      success: [putOp(key, encodeRecord("replacement", answer))],
     };
     // The view may show the answer before the write returns, and must not cancel it.
     signal.throwIfAborted();

@@ -1,7 +1,7 @@
 import type { JobResult } from "@flotilla/supervisor";
 import { hasHome } from "../../state/placement/ties.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
+import { isStoppedForUpdate, switchOn } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { PodMonitor } from "../health/pod-monitor.js";
 import { resetJobLimits } from "../starts/job-limits.js";
@@ -11,11 +11,11 @@ import { serverOf } from "../traffic/unit-server.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { DependantsFirst } from "./dependants-first.js";
 import { LingeringStreams } from "./lingering-streams.js";
-import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
+import { type PlannedStop, Switches, type SwitchesOptions } from "./switches.js";
 import { workersHaveStopped } from "./workers-first.js";
 
 /** The dependencies of {@link UnitStops}. */
-export interface UnitStopsOptions extends ReplacementsOptions {
+export interface UnitStopsOptions extends SwitchesOptions {
   readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
   readonly traffic: Pick<UnitTraffic, "whileWithdrawn" | "pause" | "serving">;
   readonly outages: Pick<Outages, "begin">;
@@ -38,7 +38,7 @@ export interface UnitStopsOptions extends ReplacementsOptions {
  */
 export class UnitStops implements Disposable {
   readonly #options: UnitStopsOptions;
-  readonly #replacements: Replacements;
+  readonly #switches: Switches;
   readonly #streams: LingeringStreams;
   readonly #order = new DependantsFirst();
   /** The restarts that have not stopped their unit yet. */
@@ -46,7 +46,7 @@ export class UnitStops implements Disposable {
 
   constructor(options: UnitStopsOptions) {
     this.#options = options;
-    this.#replacements = new Replacements(options);
+    this.#switches = new Switches(options);
     this.#streams = new LingeringStreams({
       ...options,
       serving: options.traffic.serving,
@@ -79,7 +79,7 @@ export class UnitStops implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#replacements[Symbol.dispose]();
+    this.#switches[Symbol.dispose]();
     this.#streams[Symbol.dispose]();
   }
 
@@ -117,7 +117,7 @@ export class UnitStops implements Disposable {
     const takeSteps = async (): Promise<void> => {
       const units = [name, ...pods.containersOf(name)];
       if (recordData) await Promise.all(units.map(recordData));
-      await Promise.all(units.map((unit) => this.#replacements.begin(unit, stop)));
+      await Promise.all(units.map((unit) => this.#switches.begin(unit, stop)));
       if (leaving) await this.#order.untilUnneeded(leaving);
       await this.#leaveTraffic(name, stop);
       // Its last requests may have written too.
@@ -141,7 +141,7 @@ export class UnitStops implements Disposable {
   /** A stop that a user has asked for waits for no request. */
   async #finishRequests(name: string, stop: PlannedStop | undefined): Promise<void> {
     const { view, files, pods, machineId, traffic } = this.#options;
-    const isReplaced = stop !== undefined && view.records.replacement.has(`${name}/${machineId}`);
+    const isReplaced = stop !== undefined && switchOn(view, name, machineId) !== undefined;
     // An extra instance is destroyed when its work is done.
     const isRemovedBackend = !view.units.has(name) && files.hasIngress(name);
     if (isReplaced) await traffic.pause(pods.podOf(name) ?? name);

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { sleep } from "@flotilla/internal";
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { StateRecord } from "../../state/records.js";
-import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
+import { isStoppedForUpdate, switchOn } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import { unitStatus } from "../host/unit-status.js";
@@ -55,7 +55,7 @@ export class Outages implements Disposable {
   /** Notes that a unit's clients begin to wait for its successor. One without TCP ports has none. */
   begin(unit: string): void {
     const { config, view, machineId } = this.#context;
-    const record = view.records.replacement.get(`${unit}/${machineId}`)?.value;
+    const record = switchOn(view, unit, machineId);
     if (record?.ports === undefined) return;
     if (this.#watches.get(unit)?.replacedRun === record.startedAt) return;
 
@@ -118,7 +118,7 @@ export class Outages implements Disposable {
 
     if (run !== undefined && run !== watch.replacedRun) watch.firstSuccessor ??= run;
     const hasFailed = watch.firstSuccessor !== undefined && run !== watch.firstSuccessor;
-    const isAwaited = view.records.replacement.has(`${unit}/${machineId}`);
+    const isAwaited = switchOn(view, unit, machineId) !== undefined;
     watch.clock.observe({ step, isAwaited, hasFailed }, nowMs);
     const isServing = step === undefined;
     watch.untilMs = isServing ? Math.min(watch.untilMs, nowMs + PROBATION_MS) : watch.limitMs;

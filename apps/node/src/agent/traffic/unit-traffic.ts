@@ -1,4 +1,4 @@
-import { formerPortsOf } from "../../state/rollouts/replacements.js";
+import { formerPortsOf, switchOn } from "../../state/rollouts/replacements.js";
 import { endpointOf } from "../discovery/endpoint.js";
 import type { MachineEndpoints } from "../discovery/machine-endpoints.js";
 import { ServiceRegistrar } from "../discovery/service-registrar.js";
@@ -128,7 +128,7 @@ export class UnitTraffic {
   #isReplacedAlone(name: string): boolean {
     const { view, machineId } = this.#context;
     const isAlone = !view.isPartial && view.machines.size === 1;
-    return isAlone && view.records.replacement.has(`${name}/${machineId}`);
+    return isAlone && switchOn(view, name, machineId) !== undefined;
   }
 
   #isWithdrawn(name: string): boolean {

@@ -6,7 +6,7 @@ import { delaysDrain } from "../../state/runs/running-jobs.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Controller } from "../engine.js";
-import type { Successors } from "../successors/successors.js";
+import type { Successors } from "../replacements/successors.js";
 
 export interface DrainControllerOptions {
   readonly view: ClusterView;

@@ -5,8 +5,8 @@ import { registryKeys } from "../../state/keys.js";
 import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
+import { Successors } from "../replacements/successors.js";
 import { startEngine } from "../start-engine.js";
-import { Successors } from "../successors/successors.js";
 import { FailoverBrake } from "./failover-brake.js";
 
 const keys = registryKeys("/flotilla/");

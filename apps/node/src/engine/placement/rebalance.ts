@@ -6,8 +6,8 @@ import { managersKnowSuccessors } from "../../state/rollouts/successors.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import { nested, outcomes, transactions } from "../../state/writes/guarded-writes.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
-import { AwaitedSuccessors } from "../successors/awaited-successors.js";
-import { requestsForMoves } from "../successors/requests.js";
+import { AwaitedSuccessors } from "../replacements/awaited-successors.js";
+import { requestsForMoves } from "../replacements/requests.js";
 import { type DecisionContext, decisions } from "./decisions.js";
 
 /** The parts of the daemon that {@link rebalance} uses. */

@@ -21,7 +21,7 @@ export type RolloutStep =
   | { readonly type: "replace"; readonly units: readonly string[] }
   /** Adds instances that were created during the rollout. */
   | { readonly type: "join"; readonly units: readonly string[] }
-  /** Starts the extra instance with this file. */
+  /** Asks for an extra instance with this file. */
   | { readonly type: "surge"; readonly hash: string }
   | Turn;
 

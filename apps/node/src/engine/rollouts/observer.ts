@@ -45,7 +45,9 @@ interface Observation {
 }
 
 /** What an update or a restart expects of its units. A rollout's record has these fields. */
-export interface Expectations extends Recovery, Pick<RolloutRecord, "surge"> {
+export interface Expectations extends Recovery {
+  /** The extra instance, if that is observed. */
+  readonly extra?: string;
   readonly strategy: Pick<RolloutRecord["strategy"], "healthyMs" | "deadlineMs" | "patient">;
 }
 
@@ -159,7 +161,7 @@ export class Observer {
       ((isOver || holdsNothing(run)) && "exited");
     // A Compose service may run once without being a job. Its exit fails only a unit that was in service,
     // or the extra instance, which must serve in such a unit's place.
-    const mayExit = expected.excused?.includes(unit) && unit !== expected.surge?.unit;
+    const mayExit = expected.excused?.includes(unit) && unit !== expected.extra;
     if (problem === "exited" && mayExit && isSuccess(run, current, launchOf(view, unit))) {
       return { hash, condition: "good", serving: false };
     }

@@ -1,7 +1,7 @@
 import type { RolloutRecord, UnitRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { type Cluster, type Refusal, servingMachinesOf } from "../successors/requests.js";
-import type { NextRun, Successors } from "../successors/successors.js";
+import { type Cluster, type Refusal, servingMachinesOf } from "../replacements/requests.js";
+import type { NextRun, Successors } from "../replacements/successors.js";
 import { type RolloutStep, type Turn, wantedHash } from "./next-step.js";
 
 /** Holds a rollout back until the successors of all units that serve are prepared, or refuses it. */
@@ -41,10 +41,10 @@ export class RolloutPreparation {
       return { type: "turn", phase: "failed", reason: notes.filter(Boolean).join("; "), failure };
     }
 
-    const { hash, units, before, given, surge, strategy } = rollout;
+    const { hash, units, before, given, extraHash, strategy } = rollout;
     const hashOf = (name: string) => this.#cluster.view.units.get(name)?.value.hash;
     const hashes = [...units.map(hashOf), ...Object.values(given?.files ?? {})];
-    if (hashes.includes(hash) || surge !== undefined) {
+    if (hashes.includes(hash) || extraHash !== undefined) {
       return { type: "turn", phase: strategy.revert ? "reverting" : "failed", reason, failure };
     }
 

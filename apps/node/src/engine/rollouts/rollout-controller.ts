@@ -16,8 +16,7 @@ import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
-import { claimExtra, releaseExtra } from "../extra-instances.js";
-import type { Successors } from "../successors/successors.js";
+import type { Successors } from "../replacements/successors.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
@@ -81,6 +80,7 @@ export class RolloutController implements Controller {
     // The records of past rollouts stay, and that of a global unit would be checked on every machine.
     if (record.given && !isMoving(record)) return;
     const write = record.given ? this.#byMachine(name, record) : this.#byUnit(name, record);
+    const extra = surgeOf(name, view);
     const due = this.#observer.takeDue();
     if (write.step.type === "wait" && write.success.length === 0) return due;
     const result = await commit(this.#options, leadership, {
@@ -95,24 +95,16 @@ export class RolloutController implements Controller {
       for (const unit of record.units) this.#observer.forget(unit);
     }
     // The next extra instance may have the same name and file.
-    if (write.step.type === "turn" && record.surge) this.#observer.forget(record.surge.unit);
+    if (extra !== undefined && write.step.type !== "replace") this.#observer.forget(extra);
   }
 
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
     const look = (unit: string): UnitLook => this.#observer.look(unit, record);
-    const need = { template: name, reason: "rollout" } as const;
-    // The record of a rollout that an earlier release has ended may still have its extra instance.
-    if (record.surge && hasEnded(record)) {
-      return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
-    }
     // A replica's first write may be reported only after the extra instance was created.
-    const { surge, ...withoutExtra } = record;
-    if (surge && wouldLackWrites(name, record.contents[record.hash] ?? "", view)) {
-      this.#observer.forget(surge.unit);
-      const { compare, success } = releaseExtra(this.#options, need);
-      const put = putOp(keys.rollout(name), encodeRecord("rollout", withoutExtra));
-      return { step: { type: "wait" }, compare, success: [put, ...success] };
+    const { extraHash, ...withoutExtra } = record;
+    if (extraHash && wouldLackWrites(name, record.contents[record.hash] ?? "", view)) {
+      return this.#put(name, withoutExtra, WAIT);
     }
     const { gates = [] } = this.#options;
     const admitted = this.#admit(name, record, nextStep(record, look));
@@ -121,12 +113,8 @@ export class RolloutController implements Controller {
     const step =
       surged !== admitted && surged.type === "turn" ? admit(gates, name, surged) : surged;
     if (step.type === "surge") {
-      const file = { content: record.contents[step.hash] ?? "", hash: step.hash };
-      const claim = claimExtra(this.#options, need, file);
-      if (claim === undefined) return { step: WAIT, compare: [], success: [] };
-      const { mark, compare, success } = claim;
-      const put = putOp(keys.rollout(name), encodeRecord("rollout", { ...record, surge: mark }));
-      return { step, compare, success: [put, ...success] };
+      if (extraHash === step.hash) return { step: WAIT, compare: [], success: [] };
+      return this.#put(name, { ...record, extraHash: step.hash }, step);
     }
     if (step.type === "replace") {
       const noted = noteService(record, step.units, look);
@@ -157,17 +145,16 @@ export class RolloutController implements Controller {
     return admit(this.#options.gates ?? [], name, prepared);
   }
 
-  /** Changes the phase. The extra instance is released in the transaction that ends the rollout. */
+  /** Changes the phase. A rollout that has ended needs no extra instance. */
   #turn(name: string, before: RolloutRecord, step: Turn): Write {
     const turned = afterTurn(before, step);
-    const { surge: _surge, ...withoutExtra } = turned;
-    const record = hasEnded(turned) ? withoutExtra : turned;
-    const put = putOp(this.#options.keys.rollout(name), encodeRecord("rollout", record));
-    if (!hasEnded(turned)) return { step, compare: [], success: [put] };
+    const { extraHash: _extraHash, ...withoutExtra } = turned;
+    return this.#put(name, hasEnded(turned) ? withoutExtra : turned, step);
+  }
 
-    const need = { template: name, reason: "rollout" } as const;
-    const { compare, success } = releaseExtra(this.#options, need);
-    return { step, compare, success: [put, ...success] };
+  #put(name: string, record: RolloutRecord, step: RolloutStep): Write {
+    const put = putOp(this.#options.keys.rollout(name), encodeRecord("rollout", record));
+    return { step, compare: [], success: [put] };
   }
 
   #surgeFacts(template: string, record: RolloutRecord): Omit<SurgeFacts, "look"> {
@@ -176,7 +163,7 @@ export class RolloutController implements Controller {
     return {
       // An excused unit that has no machine is reported without waiting for the deadline.
       extra: name
-        ? { ...this.#observer.look(name, { ...record, excused: [name] }), name }
+        ? { ...this.#observer.look(name, { ...record, excused: [name], extra: name }), name }
         : undefined,
       fileFor: (unit) => {
         const hash = wantedHash(record, unit) ?? "";

@@ -159,9 +159,20 @@ describe("a start-first rollout", () => {
     world.deploy("v2", surge);
     await world.tick();
     expect(world.instances()).toHaveLength(2);
-    world.putRollout({ ...world.record(), phase: "failed" });
-    await world.tick();
+    world.markAsReleased("failed");
+    await world.idle();
     expect(world.instances()).toHaveLength(1);
+  });
+
+  it("continues with the extra instance that an earlier release has started", async () => {
+    const world = await start("none");
+    world.deploy("v2", surge);
+    await world.tick();
+    world.markAsReleased("running");
+    await world.tick();
+    expect([world.versions(), world.record().surge]).toEqual([["v1", "v2"], undefined]);
+    expect(await world.finish()).toBe("done");
+    expect([world.versions(), world.fewestServing]).toEqual([["v2"], 1]);
   });
 
   it("does not run a job once more", async () => {

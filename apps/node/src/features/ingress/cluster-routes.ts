@@ -6,7 +6,7 @@ import { modelOf } from "../../state/placement/ties.js";
 import { isServing } from "../../state/readiness.js";
 import type { Records } from "../../state/records.js";
 import { fileOn, givenIn } from "../../state/rollouts/file-on.js";
-import { replacementsOf } from "../../state/rollouts/replacements.js";
+import { switchesOf } from "../../state/rollouts/replacements.js";
 import { instancesOf } from "../../state/units/instances.js";
 import { GUARD_UNIT } from "../../state/units/reserved-units.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
@@ -136,7 +136,7 @@ export class ClusterRoutes {
   /** Tells whether one of these units is being replaced on purpose. */
   awaitsReplacement(units: readonly string[]): boolean {
     // The record counts until it is deleted, because a successor's state may arrive before its address.
-    const isAnnounced = replacementsOf(this.#view).some(({ unit }) => units.includes(unit));
+    const isAnnounced = switchesOf(this.#view).some(({ unit }) => units.includes(unit));
     return isAnnounced || units.some((unit) => this.#isOutdated(unit));
   }
 

@@ -1,6 +1,7 @@
 import { parseUnitFile } from "@flotilla/units";
 import { readComposeSection } from "@flotilla/units/internal";
 import type { Records } from "../../state/records.js";
+import { versionOfSwitches } from "../../state/rollouts/replacements.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** The part of the view that the network's readers need. */
@@ -74,11 +75,13 @@ function areNamesakes(
 }
 
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
-export function networkRevision(view: Pick<ClusterView, "versionOf" | "machinesVersion">): string {
+export function networkRevision(
+  view: Pick<ClusterView, "records" | "versionOf" | "machinesVersion">,
+): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress", "networkAddress");
   const pools = view.versionOf("networkPool", "keptIdentity", "trial");
-  const reports = view.versionOf("networkPeer", "attachment", "member", "replacement");
-  return String(leases + pools + reports + view.machinesVersion);
+  const reports = view.versionOf("networkPeer", "attachment", "member");
+  return `${leases + pools + reports + view.machinesVersion} ${versionOfSwitches(view)}`;
 }
 
 /** Subnets are always /24. */

@@ -11,7 +11,7 @@ function clusterOf(size, durationMs = 0) {
   const changes = [];
   const view = {
     machines,
-    records: { attachment, subnet: new Map(machines) },
+    records: { attachment, replacement: new Map(), subnet: new Map(machines) },
     versionOf: (...kinds) => changes.filter((kind) => kinds.includes(kind)).length,
     get machinesVersion() {
       return this.versionOf("machine");

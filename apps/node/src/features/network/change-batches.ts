@@ -1,3 +1,4 @@
+import { versionOfSwitches } from "../../state/rollouts/replacements.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { machineOfAttachment, networkRevision } from "./attachments.js";
 
@@ -26,7 +27,7 @@ export class ChangeBatches implements Disposable {
   readonly #apply: () => Promise<unknown>;
   #revision = "";
   #topology = 0;
-  #replacements = 0;
+  #replacements = "";
   /** The attachments of live machines at the last change. */
   #attachments: View["records"]["attachment"] = new Map();
   /** How much of the burst was used up after the last batch. Each interval gives one batch back. */
@@ -50,7 +51,7 @@ export class ChangeBatches implements Disposable {
     this.#revision = revision;
 
     const topology = this.#view.versionOf("networkSettings", "subnet", "networkPeer", "member");
-    const replacements = this.#view.versionOf("replacement");
+    const replacements = versionOfSwitches(this.#view);
     const isUrgent =
       this.#takeWithdrawal() || topology !== this.#topology || replacements !== this.#replacements;
     this.#replacements = replacements;

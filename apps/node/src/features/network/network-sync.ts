@@ -9,7 +9,7 @@ import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { RetryDelay } from "../../retry-delay.js";
 import type { Records } from "../../state/records.js";
-import { replacementsOf } from "../../state/rollouts/replacements.js";
+import { switchesOf } from "../../state/rollouts/replacements.js";
 import type { AttachRequest } from "./attach-request.js";
 import { ChangeBatches } from "./change-batches.js";
 import { explained } from "./explained.js";
@@ -300,7 +300,7 @@ export class NetworkSync {
       pausesOf: (all) =>
         this.pauses.plan({
           view,
-          replacements: replacementsOf(view),
+          replacements: switchesOf(view),
           attachments: all,
           unreachable: this.tunnel.unreachable,
           nowMs: Date.now(),

@@ -25,7 +25,7 @@ export const restartsFeature: FeatureDefinition = {
       };
 
       if (engine === undefined) return;
-      const { store, keys, view, models, planner } = context;
+      const { store, keys, view, models, planner, successors } = context;
       const log = context.log.child({ part: "restarts" });
       const controller = new RestartController({
         store,
@@ -33,6 +33,7 @@ export const restartsFeature: FeatureDefinition = {
         view,
         models,
         planner,
+        successors,
         restart,
         log,
       });

@@ -19,6 +19,8 @@ export interface RecordKind {
   upgrade?(record: unknown, name: string): unknown;
   /** A further condition on a worker's write of a record whose key is `UNIT/MACHINE`. */
   mayWrite?(write: WorkerWrite<never>): boolean;
+  /** Lets a worker change a record that asks it for something, whichever machine its key names. */
+  mayAnswer?(write: WorkerWrite<never>, machine: string): boolean;
   /**
    * The units that are planned again when a record changes: the one that its key names (`unit`),
    * or those that data may tie to a machine (`tied`).

@@ -3,14 +3,37 @@ import * as v from "valibot";
 import { machineTopic, observerTopics, withTemplate } from "../view/topics.js";
 import { type Audience, type FollowedRecord, fields, openCode, type WorkerWrite } from "./kind.js";
 
-/** Why a unit is replaced. Drains, rebalancing and volume moves are all a `move`. */
-export type ReplacementCause = "update" | "restart" | "move" | "shutdown";
+/**
+ * Why a unit is replaced. A `move` is that of a drain, or one that spreads replicas. `replace` is a
+ * request that gives a unit another file without a rollout.
+ */
+export type ReplacementCause =
+  "update" | "replace" | "restart" | "move" | "rebalance" | "volume-move" | "shutdown";
 
 const replacement = fields({
   cause: openCode<ReplacementCause>(),
+  /** A machine of 0.7.0 writes none, because it only switches. */
+  phase: v.optional(v.picklist(["preparing", "ready", "refused", "switching"]), "switching"),
   /** The `startedAt` of the run that is replaced. Any other run is its successor. */
   startedAt: v.number(),
-  /** The TCP ports on which that run listens. */
+
+  /** The successor that an operation has asked for. A switch keeps it only if the unit moves. */
+  next: v.exactOptional(
+    fields({
+      machine: v.string(),
+      file: fields({ hash: v.string(), content: v.string() }),
+      /** The longest time that the preparation may take. */
+      limitMs: v.number(),
+    }),
+  ),
+  /** Why the next machine has refused. The cause is `image` or `unprepared`. */
+  problem: v.exactOptional(fields({ cause: v.string(), message: v.string() })),
+  /** The messages of the machines that have refused the same move before. */
+  refusedBy: v.exactOptional(v.record(v.string(), v.string())),
+
+  // The old run's machine adds the other fields when it switches.
+
+  /** The TCP ports on which the old run listens. */
   ports: v.exactOptional(v.array(v.number())),
   /** The names by which other containers reach it. */
   networks: v.exactOptional(v.array(fields({ name: v.string(), aliases: v.array(v.string()) }))),
@@ -24,66 +47,43 @@ const replacement = fields({
   awaitsExtra: v.exactOptional(v.boolean()),
 });
 
-/** Every machine that runs or observes the unit follows its replacement. */
-function replacementFollowers({ name }: FollowedRecord<unknown>): Audience {
+type ReplacementRecord = v.InferOutput<typeof replacement>;
+
+/** Both machines follow a replacement. The machines that observe the unit only follow its switch. */
+function replacementFollowers({ name, value }: FollowedRecord<ReplacementRecord>): Audience {
   const [unit = "", machine = ""] = name.split("/");
-  return { topics: [machineTopic(machine), ...withTemplate(unit).flatMap(observerTopics)] };
+  const machines = new Set([machine, value.next?.machine ?? machine]);
+  const observers = value.phase === "switching" ? withTemplate(unit).flatMap(observerTopics) : [];
+  return { topics: [...[...machines].map(machineTopic), ...observers] };
 }
 
-/**
- * The operation that asks for a successor. A `move` is that of a drain, or one that spreads replicas.
- * `replace` is a request that gives a unit another file without a rollout.
- */
-export type SuccessorCause =
-  "update" | "replace" | "move" | "rebalance" | "volume-move" | "shutdown";
-
-const successor = fields({
-  cause: openCode<SuccessorCause>(),
-  /** The machine of the run that keeps serving meanwhile. */
-  from: v.string(),
-  /** The file with which the successor will start. */
-  file: fields({ hash: v.string(), content: v.string() }),
-  /** The longest time that the preparation may take. */
-  limitMs: v.number(),
-  phase: v.picklist(["preparing", "ready", "refused"]),
-  /** Why it is refused. The cause is `image` or `unprepared`. */
-  problem: v.exactOptional(fields({ cause: v.string(), message: v.string() })),
-});
-
-type SuccessorRecord = v.InferOutput<typeof successor>;
-
-/** The next machine prepares the successor, and the old one waits for that in a shutdown. */
-function successorFollowers({ name, value }: FollowedRecord<SuccessorRecord>): Audience {
-  const [, machine = ""] = name.split("/");
-  return { topics: [machineTopic(machine), machineTopic(value.from)] };
+/** The next file decides which secrets a machine gets, so no worker may choose it. */
+function isSwitch({ record, stored }: WorkerWrite<ReplacementRecord>): boolean {
+  const keepsNext = record.next === undefined || isDeepStrictEqual(record.next, stored?.next);
+  return record.phase === "switching" && keepsNext;
 }
 
-/** A worker only answers. The file decides which secrets it gets, so it must not choose one. */
-function isAnswer({ record, stored }: WorkerWrite<SuccessorRecord>): boolean {
-  if (stored?.phase !== "preparing") return false;
+/** The next machine changes only the phase, and adds its problem. */
+function isAnswer({ record, stored }: WorkerWrite<ReplacementRecord>, machine: string): boolean {
+  if (stored?.phase !== "preparing" || stored.next?.machine !== machine) return false;
+  if (record.phase !== "ready" && record.phase !== "refused") return false;
   const { problem: _problem, ...answered } = record;
   return isDeepStrictEqual({ ...answered, phase: stored.phase }, stored);
 }
 
 /** Record kinds for units that are replaced on purpose. See state/rollouts/replacements.ts. */
 export const REPLACEMENT_KINDS = {
-  /** By `UNIT/MACHINE`, with the next machine. It is the first phase: see state/rollouts/successors.ts. */
-  successor: {
-    folder: "successors",
-    schema: successor,
-    writer: "machine",
-    mayWrite: isAnswer,
-    followers: successorFollowers,
-    replans: "unit",
-  },
   /** By `UNIT/MACHINE`, with the machine of the old run. It has no lease, so it outlasts a shutdown. */
   replacement: {
     folder: "replacements",
     schema: replacement,
     writer: "machine",
+    mayWrite: isSwitch,
+    mayAnswer: isAnswer,
     followers: replacementFollowers,
+    replans: "unit",
   },
-  /** By template: the instance that serves while others restart or move, and the run that marks it. */
+  /** By template: the instance that serves while others are replaced, and the run that marks it. */
   extraInstance: {
     folder: "extra-instances",
     schema: fields({ unit: v.string(), run: v.string() }),

@@ -41,7 +41,9 @@ const schemas = {
     }),
     /** The cause of the jobs' runs with the new file, unless that is `deploy`. */
     cause: v.exactOptional(openCode<RunCause>()),
-    /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
+    /** The file with which it needs an extra instance: see `surgeOf`. */
+    extraHash: v.exactOptional(v.string()),
+    /** The extra instance that a leader of 0.7.0 has started for it. Only surge.ts reads this. */
     surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),
     /** The failure that stopped the rollout. `reason` describes it for people. */
     failure: v.exactOptional(FailureSchema),

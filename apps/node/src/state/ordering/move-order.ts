@@ -3,7 +3,7 @@
 
 import type { UnitModel } from "@flotilla/units";
 import { modelOf, tieOf } from "../placement/ties.js";
-import { isBeingReplaced, replacementsOf } from "../rollouts/replacements.js";
+import { isBeingReplaced, switchesOf } from "../rollouts/replacements.js";
 import { launchOf } from "../runs/launch.js";
 import { withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
@@ -42,7 +42,7 @@ export function isStoppedForData(unit: string, view: ClusterView, models: UnitMo
 
 /** Lists the units that are leaving a machine or starting on the next. */
 function movingUnits(view: ClusterView, models: UnitModels): string[] {
-  const replaced = replacementsOf(view)
+  const replaced = switchesOf(view)
     .map(({ unit }) => unit)
     .filter((unit) => isBeingReplaced(view, unit));
   // Their machines announce these a moment later.

@@ -8,7 +8,7 @@ import {
 } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
 import { podNameOf } from "@flotilla/units/internal";
-import { successorsOf } from "../rollouts/successors.js";
+import { replacementsOf } from "../rollouts/replacements.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnseenChanges, ViewChanges } from "../view/view-changes.js";
@@ -134,7 +134,7 @@ export class ClusterPlanner {
       if (schedule.has(name) || this.#graceTie(name) === undefined) names.add(name);
     }
     for (const id of machines) for (const name of view.scheduledOn(id)) names.add(name);
-    for (const name of schedule) if (successorsOf(view, name).length > 0) names.add(name);
+    for (const name of schedule) if (replacementsOf(view, name).length > 0) names.add(name);
     if (ties) {
       const moved = view.constraints.flatMap((rule) => [...(rule.tiedUnits?.(view) ?? [])]);
       for (const name of [...this.#withData, ...moved]) names.add(name);

@@ -1,6 +1,10 @@
-// The second phase of a replacement, after successors.ts.
-// The one answer to "is this unit being replaced on purpose?". The unit's machine begins a replacement
-// (agent/stops/replacements.ts), and the leader ends it (features/replacements).
+// The one answer to "is this unit being replaced on purpose?". A replacement has these phases:
+//
+// - `preparing`: an operation has asked for a successor (engine/replacements). The old run serves.
+// - `ready` or `refused`: the next machine has answered (agent/stops/successor-preparer.ts).
+// - `switching`: the old run's machine is stopping it (agent/stops/switches.ts), and clients wait.
+//
+// The leader then deletes the record (engine/replacements/replacement-controller.ts).
 
 import { isRestarting, isServing, readinessOf } from "../readiness.js";
 import type { Records, StateRecord } from "../records.js";
@@ -25,21 +29,54 @@ export interface Replacement {
 /** The condition of a run that is to take over. It is `absent` while no machine has the unit. */
 export type Condition = "absent" | "starting" | "healthy" | "failed" | "stopped";
 
-/** Lists the replacements in progress. The old run may still serve, and the new one may serve already. */
-export function replacementsOf(view: ClusterView): Replacement[] {
-  return [...view.records.replacement].map(([name, { value, modRevision }]) => {
-    const [unit = "", machine = ""] = name.split("/");
-    return { name, unit, machine, record: value, revision: modRevision };
-  });
+interface Index {
+  readonly version: number;
+  readonly all: readonly Replacement[];
+  readonly switching: readonly Replacement[];
+  readonly byUnit: ReadonlyMap<string, readonly Replacement[]>;
+}
+
+/** The planner and listings ask for every unit, so the records are grouped once after each change. */
+const indexes = new WeakMap<Source, Index>();
+
+type Source = Pick<ClusterView, "records" | "versionOf">;
+
+/** Lists the replacements in all phases. */
+export function allReplacements(view: Source): readonly Replacement[] {
+  return indexOf(view)?.all ?? [];
+}
+
+/** Lists a unit's replacements. A global unit has one for each machine. */
+export function replacementsOf(view: Source, unit: string): readonly Replacement[] {
+  return indexOf(view)?.byUnit.get(unit) ?? [];
+}
+
+/** Lists the replacements that are switching. The old run may still serve, and the new one may serve already. */
+export function switchesOf(view: Source): readonly Replacement[] {
+  return indexOf(view)?.switching ?? [];
+}
+
+/** Returns the replacement of a unit's run on a machine, if it is switching. */
+export function switchOn(
+  view: Pick<ClusterView, "records">,
+  unit: string,
+  machine: string,
+): Records["replacement"] | undefined {
+  const record = view.records.replacement.get(`${unit}/${machine}`)?.value;
+  return record?.phase === "switching" ? record : undefined;
+}
+
+/** Returns a value that changes whenever a switch does. Preparations concern no client. */
+export function versionOfSwitches(view: Source): string {
+  return switchesOf(view)
+    .map(({ name, revision }) => `${name} ${revision}`)
+    .join();
 }
 
 /** Tells whether a unit's successor is expected, but not healthy yet. */
 export function isBeingReplaced(view: ClusterView, unit: string): boolean {
-  // A listing asks for every unit, and few of them have a record.
-  const prefix = `${unit}/`;
-  if (![...view.records.replacement.keys()].some((name) => name.startsWith(prefix))) return false;
-  return replacementsOf(view)
-    .filter((replacement) => replacement.unit === unit)
+  return replacementsOf(view, unit)
+    .filter(({ record }) => record.phase === "switching")
     .map((replacement) => successorOf(view, replacement))
     .some((successor) => successor === "absent" || successor === "starting");
 }
@@ -47,7 +84,7 @@ export function isBeingReplaced(view: ClusterView, unit: string): boolean {
 /** Returns the ports of the run that a unit succeeds, or for which it is the extra instance. */
 export function formerPortsOf(view: ClusterView, unit: string): readonly number[] {
   const names = withTemplate(unit);
-  const replaced = replacementsOf(view).find(
+  const replaced = switchesOf(view).find(
     (each) => each.unit === unit || names.includes(each.record.extraOf ?? ""),
   );
   return replaced?.record.ports ?? [];
@@ -81,4 +118,20 @@ export function conditionOf(state: StateRecord | undefined): Condition {
   const hasEnded = state.active === "inactive" && state.ended !== undefined;
   const hasFailed = readinessOf(state) === "failed" || isRestarting(state);
   return hasFailed || hasEnded ? "failed" : "starting";
+}
+
+function indexOf(view: Source): Index | undefined {
+  if (view.records.replacement.size === 0) return undefined;
+  const version = view.versionOf("replacement");
+  const known = indexes.get(view);
+  if (known?.version === version) return known;
+
+  const all = [...view.records.replacement].map(([name, { value, modRevision }]): Replacement => {
+    const [unit = "", machine = ""] = name.split("/");
+    return { name, unit, machine, record: value, revision: modRevision };
+  });
+  const switching = all.filter(({ record }) => record.phase === "switching");
+  const index = { version, all, switching, byUnit: Map.groupBy(all, ({ unit }) => unit) };
+  indexes.set(view, index);
+  return index;
 }

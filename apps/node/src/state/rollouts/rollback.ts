@@ -20,7 +20,7 @@ export function newRollback(name: string, record: RolloutRecord, view: ClusterVi
       hint: `all units have their previous file; to go further back, choose a revision from flotilla history ${name} with --to`,
     });
   }
-  const { failure: _, ...kept } = record;
+  const { failure: _failure, extraHash: _extraHash, ...kept } = record;
   const turned = {
     ...kept,
     phase: "reverting" as const,

@@ -1,9 +1,11 @@
 import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { attachmentOf } from "@flotilla/units/internal";
+import type { UnitRecord } from "../records.js";
 import { instancesOf } from "../units/instances.js";
 import { withContainers } from "../units/pods.js";
 import { type ParsedUnit, parseUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
+import { isActive } from "./rollout-history.js";
 
 /** The run of every extra instance begins with this. */
 export const EXTRA_RUN_PREFIX = "surge-";
@@ -19,33 +21,33 @@ export function markedInstance(mark: ExtraMark | undefined, view: ClusterView): 
   return mark && view.desired.get(mark.unit)?.value.run === mark.run ? mark.unit : undefined;
 }
 
-/** A template has one extra instance, for its rollout, for restarts and moves, or for both. */
-export type ExtraReason = "rollout" | "replacement";
-
-/** Returns the mark that a reason has stored, if it still names an extra instance. */
-export function markOf(
-  template: string,
-  reason: ExtraReason,
-  view: ClusterView,
-): ExtraMark | undefined {
-  const mark =
-    reason === "rollout"
-      ? view.rollouts.get(template)?.value.surge
-      : view.records.extraInstance.get(template)?.value;
-  return markedInstance(mark, view) === undefined ? undefined : mark;
+/** Returns the mark that a leader of 0.7.0 has stored in a rollout, until a later leader takes it over. */
+export function formerMarkOf(template: string, view: ClusterView): ExtraMark | undefined {
+  return view.rollouts.get(template)?.value.surge;
 }
 
-/** Returns the extra instance that a template's rollout runs. */
+/** Returns the file with which a template's rollout needs an extra instance, if it does. */
+export function extraFileOfRollout(template: string, view: ClusterView): UnitRecord | undefined {
+  const rollout = view.rollouts.get(template)?.value;
+  if (rollout?.extraHash === undefined || !isActive(rollout)) return undefined;
+  return { hash: rollout.extraHash, content: rollout.contents[rollout.extraHash] ?? "" };
+}
+
+/** Returns a template's extra instance if it has the file that its rollout needs. */
 export function surgeOf(template: string, view: ClusterView): string | undefined {
-  return markOf(template, "rollout", view)?.unit;
+  const former = markedInstance(formerMarkOf(template, view), view);
+  const unit = markedInstance(view.records.extraInstance.get(template)?.value, view);
+  if (former !== undefined || unit === undefined) return former;
+  const file = extraFileOfRollout(template, view);
+  return file !== undefined && view.units.get(unit)?.value.hash === file.hash ? unit : undefined;
 }
 
 /** Tells whether an instance only serves while others are updated, restarted or moved. */
 export function isExtraInstance(unit: string, view: ClusterView): boolean {
   if (!view.desired.get(unit)?.value.run?.startsWith(EXTRA_RUN_PREFIX)) return false;
   const template = unit.replace(/@.*\./, "@.");
-  if (surgeOf(template, view) === unit) return true;
-  return markOf(template, "replacement", view)?.unit === unit;
+  const marks = [view.records.extraInstance.get(template)?.value, formerMarkOf(template, view)];
+  return marks.some((mark) => markedInstance(mark, view) === unit);
 }
 
 /** Returns a template's instances without the extra ones. */

@@ -88,6 +88,7 @@ class WorkerWrites {
       const unit = this.#publishedUnit(key, value);
       return unit !== undefined && (this.owns(key) || this.#providesService(unit, key));
     }
+    if (this.#isAnswer(key, value)) return true;
     const kind = this.#ownKind(key);
     if (kind === "finished") return decodeRecord(kind, value)?.machine === this.#id;
     if (kind === undefined) return false;
@@ -110,8 +111,23 @@ class WorkerWrites {
     return parts.length <= depth && !parts.some((part) => MACHINE_ID.test(part)) ? kind : undefined;
   }
 
+  #isAnswer(key: string, value: Uint8Array): boolean {
+    const { keys } = this.#context;
+    const name = keys.kindIn(splitKey(keys, key)[0] ?? "");
+    const kind = name && keys.kinds[name];
+    if (kind?.mayAnswer === undefined) return false;
+    const write = this.#writeOf(kind, key, value);
+    return write !== undefined && kind.mayAnswer(write, this.#id);
+  }
+
   #kindAllows(kind: RecordKind, key: string, value: Uint8Array): boolean {
     if (kind.mayWrite === undefined) return true;
+    const write = this.#writeOf(kind, key, value);
+    return write !== undefined && kind.mayWrite(write);
+  }
+
+  /** Returns undefined if the value is not a record of the kind. */
+  #writeOf(kind: RecordKind, key: string, value: Uint8Array): WorkerWrite<never> | undefined {
     const { keys, models } = this.#context;
     const [, unit = ""] = splitKey(keys, key);
     const view = this.#context.view();
@@ -122,7 +138,7 @@ class WorkerWrites {
       (bytes) => bytes && decodeAs(kind, bytes),
     );
     const write = { record, stored, model: isHere ? model : undefined, content: file?.content };
-    return record !== undefined && kind.mayWrite(write as WorkerWrite<never>);
+    return record === undefined ? undefined : (write as WorkerWrite<never>);
   }
 
   #runs(unit: string): boolean {

@@ -1,5 +1,6 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { isBeingReplaced } from "../../../state/rollouts/replacements.js";
+import { surgeOf } from "../../../state/rollouts/surge.js";
 import { hashOf } from "../../../state/units/definitions.js";
 import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
@@ -36,7 +37,7 @@ export function awaitRollout(
     [...(view.states.get(name)?.values() ?? [])].some(
       ({ value }) => value.hash === rollout.hash && value.mainPid > 0 && !value.settingUp,
     );
-  const replicas = [...rollout.units, rollout.surge?.unit ?? unit];
+  const replicas = [...rollout.units, surgeOf(unit, view) ?? unit];
   if (isBrief && rollout.phase === "running" && replicas.some(runsNewFile)) return { type: "next" };
   if (isMoving(rollout)) return { type: "wait" };
 

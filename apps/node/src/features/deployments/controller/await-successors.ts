@@ -1,7 +1,7 @@
 // A rollout prepares its own successors. These are the deployments that stop containers without one.
 
-import { servingMachinesOf } from "../../../engine/successors/requests.js";
-import type { NextRun } from "../../../engine/successors/successors.js";
+import { servingMachinesOf } from "../../../engine/replacements/requests.js";
+import type { NextRun } from "../../../engine/replacements/successors.js";
 import { fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { fileFor } from "../plan/names.js";

@@ -1,6 +1,6 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
-import type { Successors } from "../../../engine/successors/successors.js";
+import type { Successors } from "../../../engine/replacements/successors.js";
 import type { RunCause } from "../../../state/runs/run-record.js";
 import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";

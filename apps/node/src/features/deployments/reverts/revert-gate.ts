@@ -1,6 +1,7 @@
 import type { RolloutGate } from "../../../engine/rollouts/gate.js";
 import type { RolloutRecord } from "../../../state/records.js";
 import { givenIn } from "../../../state/rollouts/file-on.js";
+import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { mayHaveRun } from "./may-have-run.js";
 import {
@@ -62,7 +63,7 @@ function returnOf(name: string, rollout: RolloutRecord, { view }: Known): Return
 
   // After an earlier failure, a replica has the new image already, and its template has the old one.
   const earlier = newer
-    .filter(({ unit }) => unit !== rollout.surge?.unit)
+    .filter(({ unit }) => !isExtraInstance(unit, view))
     .flatMap(({ unit }) =>
       [before[unit], before[name]].flatMap((old) => (old ? versionOf(unit, old) : [])),
     );

@@ -70,7 +70,7 @@ export class UploadWatch implements AsyncDisposable {
       if (this.#watched.size === 0 || version === view.versionOf("rollout")) return;
       version = view.versionOf("rollout");
       for (const one of this.#watched.values()) {
-        if (!view.rollouts.get(one.unit.replace(/@.*\./, "@."))?.value.surge) continue;
+        if (!view.rollouts.get(one.unit.replace(/@.*\./, "@."))?.value.strategy.surge) continue;
         one.dueAt = 0;
         loop.wake();
       }

@@ -61,6 +61,7 @@ function startWorld(parts, settings = {}) {
     broken: new Set<number>(),
     lostRequests: 0,
     isUnprepared: false,
+    preparation: { type: "ready" },
     record: () => view.records.restart.get(NAME)?.value,
     changeLeader() {
       const log = pino({ level: "silent" });
@@ -71,6 +72,7 @@ function startWorld(parts, settings = {}) {
         models: new UnitModels(),
         log,
         now: () => nowMs,
+        successors: { ofRestart: () => world.preparation },
         restart,
       });
     },
@@ -154,6 +156,17 @@ it("ends at once if a machine could not start the unit again", async () => {
   await world.tick();
   await world.tick();
   expect(world.record()).toMatchObject({ phase: "failed", failure: { cause: "unprepared" } });
+});
+
+it("restarts nothing until all parts are prepared, and ends if one is refused", async () => {
+  const world = startWorld([1, 2].map(web));
+  world.preparation = { type: "preparing" };
+  for (let ticks = 0; ticks < 10; ticks++) await world.tick();
+  expect(world.record().phase).toBe("running");
+
+  world.preparation = { type: "refused", unit: "web@2.service", cause: "image", reason: "gone" };
+  expect([await world.finish(), world.record().reason]).toEqual(["failed", "gone"]);
+  expect(world.restarted).toEqual([]);
 });
 
 it("deletes the record when its units are gone", async () => {

@@ -14,6 +14,7 @@ import { nextRestart } from "./next-restart.js";
 /** The parts of the daemon that {@link RestartController} uses. */
 export interface RestartControllerOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "planner" | "log"> {
+  readonly successors: Pick<FeatureContext["successors"], "ofRestart">;
   /** Restarts a unit on a machine, and resolves to the job's result. */
   readonly restart: (unit: string, machine: string) => Promise<string>;
   /** A monotonic clock in milliseconds; the process's by default. */
@@ -94,8 +95,16 @@ export class RestartController implements Controller {
 
   /** Returns the next record, or undefined to wait. */
   #decide(name: string, record: RestartRecord, revision: number): RestartRecord | undefined {
-    if (record.current) return this.#follow(name, record, revision);
-    const { view } = this.#options;
+    const { view, successors } = this.#options;
+    if (record.current) {
+      // The other parts stay prepared. So does this one, until its machine switches.
+      const { index, changedAt } = record.current;
+      const isAhead = (part: RestartPart, i: number): boolean =>
+        i === index ? this.#stateOf(part)?.changedAt === changedAt : !part.restarted;
+      successors.ofRestart(record.parts.filter(isAhead), record.deadlineMs);
+      return this.#follow(name, record, revision);
+    }
+
     // A rollout takes units out of service too.
     const phase = view.rollouts.get(name)?.value.phase;
     if (phase === "running" || phase === "reverting") return undefined;
@@ -105,8 +114,18 @@ export class RestartController implements Controller {
       if (view.machines.has(machine)) return observer.lookOn(unit, machine, expected);
       return { hash: undefined, condition: "idle", serving: false };
     });
-    if (step.type === "wait") return undefined;
     if (step.type === "end") return { ...record, ...step.result };
+
+    // No part stops until all are prepared.
+    const rest = record.parts.filter(({ restarted }) => !restarted);
+    const preparation = successors.ofRestart(rest, record.deadlineMs);
+    if (preparation.type === "refused") {
+      const { unit, machine, cause, reason } = preparation;
+      const failure = { cause, unit, ...(machine && { machine }) };
+      return { ...record, phase: "failed", reason, failure };
+    }
+    if (step.type === "wait" || preparation.type === "preparing") return undefined;
+
     const { index, excused } = step;
     const part = record.parts[index]!;
     const current = { index, changedAt: this.#stateOf(part)?.changedAt ?? 0 };

@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { Preparation, Successors } from "../../../engine/successors/successors.js";
+import type { Preparation, Successors } from "../../../engine/replacements/successors.js";
 import { downMachines } from "../../../state/membership/roster.js";
 import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";

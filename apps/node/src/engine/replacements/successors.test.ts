@@ -22,8 +22,8 @@ import { Registry, unitHash } from "../../state/writes/registry.js";
 import { DrainController } from "../drains/drain-controller.js";
 import { rebalance } from "../placement/rebalance.js";
 import { RolloutController } from "../rollouts/rollout-controller.js";
+import { ReplacementController } from "./replacement-controller.js";
 import { ShutdownGate } from "./shutdown-gate.js";
-import { SuccessorController } from "./successor-controller.js";
 import { Successors } from "./successors.js";
 
 const keys = registryKeys("/flotilla/");
@@ -91,7 +91,7 @@ async function startCluster(machines: Record<string, object>, constraints = []) 
     const controllers = [
       new DrainController({ ...parts, successors, carryOut }),
       new RolloutController({ ...parts, successors }),
-      new SuccessorController({ ...parts, successors, fetchImages }),
+      new ReplacementController({ ...parts, successors, fetchImages }),
     ];
     leader = { revision, controllers, shutdowns: new ShutdownGate({ ...parts, successors }) };
   }
@@ -115,7 +115,7 @@ async function startCluster(machines: Record<string, object>, constraints = []) 
       await put("desired", unit, { state: "launched" });
       if (!content.includes("Global")) await put("schedule", unit, { machine, reason: "" });
       const state = { load: "loaded", active, sub: "", mainPid: 1, restarts: 0, changedAt: 0 };
-      await put("state", `${unit}/${machine}`, { ...state, hash, launched: true });
+      await put("state", `${unit}/${machine}`, { ...state, hash, startedAt: 1, launched: true });
     },
     rollOut: (name, content) =>
       put("rollout", name, newRollout(parseUnitName(name), content, STRATEGY, view)),
@@ -155,7 +155,7 @@ describe("an update", () => {
     expect(cluster.rollout().reason).toContain(text);
     expect(cluster.rollout().failure).toMatchObject({ cause, untouched: true });
     expect(cluster.view.units.get(WEB).modRevision).toBe(modRevision);
-    await cluster.after(() => cluster.view.records.successor.size).toBe(0);
+    await cluster.after(() => cluster.view.records.replacement.size).toBe(0);
   });
 
   it.for([
@@ -297,7 +297,8 @@ describe("start --replace", () => {
     pull.resolve();
     await replaced;
     expect(cluster.fileOf()).toBe(container("Exec=new"));
-    await cluster.after(() => cluster.view.records.successor.size).toBe(0);
+    await cluster.run(WEB, container("Exec=new"), "m1");
+    await cluster.after(() => cluster.view.records.replacement.size).toBe(0);
   });
 
   it("is refused with the machine's reason, and can be repeated at once", async () => {
@@ -401,7 +402,7 @@ it("a rebalance moves only the units that their next machine has prepared", asyn
     reason: "a.service cannot start on m2: cannot pull busybox",
   });
   expect(units.map(cluster.placeOf)).toEqual(["m1", "m1", undefined, "m1"]);
-  await expect.poll(() => [...cluster.view.records.successor.keys()]).toEqual(["c.service/m2"]);
+  await expect.poll(() => [...cluster.view.records.replacement.keys()]).toEqual(["c.service/m1"]);
 });
 
 it.for(["is ready", "is late"])("a shutdown waits until the next machine %s", async (what) => {
@@ -444,13 +445,60 @@ it("a restart is refused once a bind source is gone", async () => {
   });
 });
 
-it("a worker may answer a request, but neither make nor change one", () => {
-  const file = { hash: "1", content: "" };
-  const stored = { cause: "move", from: "m1", file, limitMs: 1, phase: "preparing" };
-  const mayWrite = (record, known) =>
-    REPLACEMENT_KINDS.successor.mayWrite({ record, stored: known, model: undefined });
+it("a move keeps its next machine while it switches, and holds back the next replacement", async () => {
+  const cluster = await startCluster({ m1: {}, m2: {}, m3: {} });
+  const record = () => cluster.view.records.replacement.get(`${WEB}/m1`)?.value;
+  await cluster.run(WEB, container(), "m1");
+  await cluster.change("m1", { availability: "draining" });
+  await cluster.after(() => cluster.placeOf()).toBeUndefined();
+  expect(record()).toMatchObject({ phase: "ready", next: { machine: "m2" } });
+
+  await cluster.put("replacement", `${WEB}/m1`, { ...record(), phase: "switching" });
+  await cluster.run("other.service", container(), "m2");
+  expect(cluster.nextPlaceOf()).toBe("m2");
+
+  // The drain is cancelled before the old run stops, and an update follows.
+  await cluster.change("m1", { availability: "active" });
+  await cluster.run(WEB, container(), "m1");
+  await cluster.rollOut(WEB, container("Exec=new"));
+  await cluster.pass();
+  await cluster.pass();
+  expect([record().phase, cluster.fileOf()]).toEqual(["switching", container()]);
+  cluster.clock.ms += 30_000;
+  await cluster.after(() => cluster.fileOf()).toBe(container("Exec=new"));
+});
+
+it("a drain waits for the update of a unit", async () => {
+  const cluster = await startCluster({ m1: {}, m2: {} });
+  await cluster.run(WEB, container(), "m1");
+  await cluster.change("m1", { availability: "draining" });
+  await cluster.rollOut(WEB, container("Exec=new"));
+  await cluster.after(() => cluster.fileOf()).toBe(container("Exec=new"));
+  await cluster.after(() => cluster.placeOf()).toBeUndefined();
+});
+
+describe("a worker", () => {
+  const { mayWrite, mayAnswer } = REPLACEMENT_KINDS.replacement;
+  const next = { machine: "m2", file: { hash: "1", content: "" }, limitMs: 1 };
+  const stored = { cause: "move", phase: "preparing", startedAt: 1, next };
   const refused = { ...stored, phase: "refused", problem: { cause: "image", message: "" } };
-  const otherFile = { ...stored, phase: "ready", file: { hash: "1", content: "secret" } };
-  const writes = [[refused, stored], [stored], [otherFile, stored], [stored, refused]];
-  expect(writes.map((write) => mayWrite(...write))).toEqual([true, false, false, false]);
+  const otherFile = { next: { ...next, file: { hash: "1", content: "secret" } } };
+
+  it.for([
+    ["its own request", refused, stored, "m2", true],
+    ["another machine's request", refused, stored, "m1", false],
+    ["no request", refused, undefined, "m2", false],
+    ["a second time", { ...stored, phase: "ready" }, refused, "m2", false],
+    ["with another file", { ...refused, ...otherFile }, stored, "m2", false],
+    ["with a switch", { ...stored, phase: "switching" }, stored, "m2", false],
+  ])("answers %s", ([, record, known, machine, isAllowed]) => {
+    expect(mayAnswer({ record, stored: known }, machine)).toBe(isAllowed);
+  });
+
+  it("may switch, but neither makes nor changes a request", () => {
+    const switching = { ...stored, phase: "switching" };
+    const writes = [[switching, stored], [switching], [stored], [{ ...switching, ...otherFile }]];
+    const allowed = writes.map(([record, known]) => mayWrite({ record, stored: known }));
+    expect(allowed).toEqual([true, false, false, false]);
+  });
 });

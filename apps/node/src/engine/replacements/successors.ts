@@ -1,15 +1,18 @@
 import type { Action } from "@flotilla/scheduler";
 import type { UnitRecord } from "../../state/records.js";
+import { fileOn } from "../../state/rollouts/file-on.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Forecast, type ForecastSource, forecast, type NextFiles } from "./forecast.js";
 import {
   nameOf,
   needsPreparation,
+  outranks,
   type Preparation,
   preparationOf,
   type Refusal,
   requestsForMoves,
   type SuccessorRequest,
+  servingMachinesOf,
 } from "./requests.js";
 
 export type { Preparation };
@@ -50,7 +53,7 @@ const POOL_NOTE = " (a pool adds none for a running unit, so raise the pool's --
 
 /**
  * The one way in which an operation learns whether it may stop a unit that is to run again. It asks in
- * every pass of the engine until it has acted. `SuccessorController` then stores the requests of that
+ * every pass of the engine until it has acted. `ReplacementController` then stores the requests of that
  * pass, and deletes the others. A new leader's operations ask again, and find the stored answers.
  */
 export class Successors {
@@ -75,6 +78,23 @@ export class Successors {
     const moves = units.map((unit) => ({ type: "schedule" as const, unit, machine }));
     const requests = requestsForMoves(moves, "volume-move", this.#options);
     return this.#ask(requests.filter(({ from }) => view.machines.get(from)?.value.schedulable));
+  }
+
+  /** Prepares the next runs of units on the machines where they serve. A global unit names its machine. */
+  ofRestart(
+    parts: readonly { readonly unit: string; readonly machine?: string }[],
+    limitMs: number,
+  ): Preparation {
+    const { view, models } = this.#options;
+    const requests = parts.flatMap(({ unit, machine: named }) =>
+      servingMachinesOf(unit, this.#options).flatMap((machine): SuccessorRequest | [] => {
+        const file = (named ?? machine) === machine ? fileOn(view, unit, machine) : undefined;
+        if (file === undefined || !needsPreparation(unit, file, models)) return [];
+        const limit = Math.max(limitMs, LIMIT_MS_MIN);
+        return { unit, machine, file, from: machine, cause: "restart", limitMs: limit };
+      }),
+    );
+    return this.#ask(requests);
   }
 
   /** Finds the machines that would run units with their next files, and prepares them there. */
@@ -114,10 +134,11 @@ export class Successors {
 
   #ask(requests: readonly SuccessorRequest[]): Preparation {
     for (const request of requests) {
-      // If two operations want a unit on one machine, the move waits for the update.
       const name = nameOf(request);
-      if (!this.#requests.has(name) || request.cause === "update")
+      const other = this.#requests.get(name);
+      if (other === undefined || outranks(request.cause, other.cause)) {
         this.#requests.set(name, request);
+      }
     }
     return preparationOf(this.#options.view, requests);
   }

@@ -12,7 +12,7 @@ const SETTLE_MS = 1_000;
 /** The time for the scheduler to place a unit that fits somewhere. */
 const PLACEMENT_MS = 3_000;
 
-/** How long a replacement lasts while its successor is in each condition. */
+/** How long a switch lasts while its successor is in each condition. */
 const LASTS_MS: Readonly<Record<Condition, number>> = {
   // Long enough for a reboot.
   absent: 60_000,
@@ -22,9 +22,12 @@ const LASTS_MS: Readonly<Record<Condition, number>> = {
   stopped: 0,
 };
 
-/** Tells whether a replacement with this successor has ended. */
-export function isOver({ condition, forMs }: Observed): boolean {
-  return forMs >= LASTS_MS[condition];
+/** Longer than an old run finishes its requests. After that, its stop was cancelled. */
+const STAYS_MS = 30_000;
+
+/** Tells whether a switch with this successor has ended. `stays` says that the old run serves, and may. */
+export function isOver({ condition, forMs }: Observed, stays: boolean): boolean {
+  return forMs >= (stays ? STAYS_MS : LASTS_MS[condition]);
 }
 
 /** The facts about the replacements of one template's instances. */
@@ -37,14 +40,18 @@ export interface ExtraFacts {
   readonly isAwaited: boolean;
   /** An instance is being replaced. */
   readonly isNeeded: boolean;
+  /** The template's rollout needs one with its file, and judges that itself. */
+  readonly rollout: "none" | "waits" | "has it";
 }
 
 /** `release` lets the waiting instances stop. `remove` does that too, and destroys the extra one. */
 export type ExtraStep = "wait" | "start" | "release" | "remove";
 
 /** Decides about a template's extra instance. Without a working one, the instances stop first. */
-export function nextExtraStep({ extra, mayStart, isAwaited, isNeeded }: ExtraFacts): ExtraStep {
+export function nextExtraStep(facts: ExtraFacts): ExtraStep {
+  const { extra, mayStart, isAwaited, isNeeded, rollout } = facts;
   if (extra === undefined) {
+    if (rollout === "waits") return "start";
     if (!isAwaited) return "wait";
     return mayStart ? "start" : "release";
   }
@@ -52,6 +59,8 @@ export function nextExtraStep({ extra, mayStart, isAwaited, isNeeded }: ExtraFac
   const { condition, forMs } = extra;
   const hasNoRoom = condition === "absent" && forMs >= PLACEMENT_MS;
   const isUseless = hasNoRoom || condition === "failed" || condition === "stopped";
-  if (isUseless || !isNeeded) return "remove";
-  return isAwaited && condition === "healthy" && forMs >= SETTLE_MS ? "release" : "wait";
+  if (rollout !== "has it" && (isUseless || !isNeeded)) return "remove";
+
+  const isSettled = condition === "healthy" && forMs >= SETTLE_MS;
+  return isAwaited && (isSettled || isUseless) ? "release" : "wait";
 }

@@ -1,17 +1,22 @@
-import type { KeyValue, RequestOp } from "@flotilla/kv";
+import type { KeyValue } from "@flotilla/kv";
 import { withLimit } from "../../limited.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { encodeRecord } from "../../state/records.js";
+import { switchOn } from "../../state/rollouts/replacements.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { nested, transactions } from "../../state/writes/guarded-writes.js";
-import { deleteOp, putOp } from "../../state/writes/registry.js";
+import {
+  type GuardedWrite,
+  nested,
+  outcomes,
+  transactions,
+} from "../../state/writes/guarded-writes.js";
+import { deleteOp, unchanged } from "../../state/writes/registry.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import {
+  beginning,
   MOVE_PREPARATION_MS,
   nameOf,
   preparationOf,
   type Refusal,
-  recordOf,
   type SuccessorRequest,
   storedFor,
 } from "./requests.js";
@@ -24,6 +29,7 @@ interface Cluster {
 
 /** The leader answers for a silent machine. This is the further time that it has for that. */
 const LEADER_MS = 30_000;
+const WRITES_MAX = 3;
 
 /** The successors for which one request to the API waits, on any manager. Controllers use `Successors`. */
 export class AwaitedSuccessors {
@@ -44,20 +50,16 @@ export class AwaitedSuccessors {
 
   /** Stores the requests that are not ready, and waits until each has its answer or was deleted. */
   async prepare(requests: readonly SuccessorRequest[], signal: AbortSignal): Promise<void> {
-    const { keys, view } = this.#cluster;
+    const { view } = this.#cluster;
     const open = requests.filter((request) => !this.areReady([request]));
     for (const request of open) this.#asked.set(nameOf(request), request);
-    const puts = open.map((request) =>
-      putOp(keys.of("successor", nameOf(request)), encodeRecord("successor", recordOf(request))),
-    );
-    const revision = await this.#write(puts);
-    await view.reaches(revision, signal);
 
     const isAnswered = (): boolean =>
       open.every((request) => storedFor(view, request)?.phase !== "preparing");
-    await withLimit(signal, MOVE_PREPARATION_MS + LEADER_MS, (limit) =>
-      untilViewShows(view, isAnswered, limit),
-    );
+    await withLimit(signal, MOVE_PREPARATION_MS + LEADER_MS, async (limit) => {
+      await this.#store(open, limit);
+      await untilViewShows(view, isAnswered, limit);
+    });
     signal.throwIfAborted();
 
     for (const request of open) {
@@ -67,24 +69,46 @@ export class AwaitedSuccessors {
   }
 
   /** Deletes the records, except those of the units that move. The leader deletes those afterwards. */
-  async withdrawExcept(moves: readonly { unit: string; to: string }[]): Promise<void> {
+  async withdrawExcept(moves: readonly { unit: string; from: string }[]): Promise<void> {
     const { keys, view } = this.#cluster;
-    const kept = new Set(moves.map(({ unit, to }) => `${unit}/${to}`));
+    const kept = new Set(moves.map(nameOf));
     const unused = [...this.#asked].filter(
       ([name, request]) => !kept.has(name) && storedFor(view, request) !== undefined,
     );
-    await this.#write(unused.map(([name]) => deleteOp(keys.of("successor", name))));
+    const revisionOf = (name: string) => view.records.replacement.get(name)?.modRevision ?? 0;
+    const deletions = unused.map(([name]) => ({
+      compare: [unchanged(keys.of("replacement", name), revisionOf(name))],
+      success: [deleteOp(keys.of("replacement", name))],
+    }));
+    await this.#write(deletions);
   }
 
-  /** Returns the revision of the last transaction, or 0 if there was none. */
-  async #write(ops: readonly RequestOp[]): Promise<number> {
-    const { store } = this.#cluster;
-    const writes = ops.map((op) => ({ compare: [], success: [op] }));
-    let revision = 0;
-    for (const part of transactions(writes, undefined, txnOpsMax(store))) {
-      ({ revision } = await store.txn({ compare: [], success: nested(part) }));
+  /** Stores requests once their runs' earlier switches have ended. A write may lose to the leader's. */
+  async #store(requests: readonly SuccessorRequest[], signal: AbortSignal): Promise<void> {
+    const { view } = this.#cluster;
+    let unstored = requests;
+    const isFree = (): boolean => unstored.every(({ unit, from }) => !switchOn(view, unit, from));
+    for (let attempt = 0; attempt < WRITES_MAX && unstored.length > 0; attempt++) {
+      await untilViewShows(view, isFree, signal);
+      if (signal.aborted) return;
+      const writes = unstored.flatMap((request) => beginning(request, this.#cluster) ?? []);
+      const written = await this.#write(writes);
+      unstored = unstored.filter((_, index) => !written[index]);
+      if (unstored.length > 0) await view.reachesStore(signal);
     }
-    return revision;
+  }
+
+  /** Resolves once the view shows the result, and tells which writes were made. */
+  async #write(writes: readonly GuardedWrite[]): Promise<boolean[]> {
+    const { store, view } = this.#cluster;
+    const written: boolean[] = [];
+    for (const part of transactions(writes, undefined, txnOpsMax(store))) {
+      const result = await store.txn({ compare: [], success: nested(part) });
+      const ofPart = outcomes(part.length, result);
+      written.push(...ofPart);
+      if (ofPart.includes(true)) await view.reaches(result.revision);
+    }
+    return written;
   }
 }
 
@@ -94,7 +118,7 @@ async function untilViewShows(
   isMet: () => boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  if (isMet()) return;
+  if (isMet() || signal.aborted) return;
   const { promise, resolve } = Promise.withResolvers<void>();
   const stop = view.onChange(() => {
     if (isMet()) resolve();

@@ -16,8 +16,8 @@ import { unitStatus } from "../host/unit-status.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
 import { serverOf } from "../traffic/unit-server.js";
 
-/** The dependencies of {@link Replacements}. */
-export interface ReplacementsOptions {
+/** The dependencies of {@link Switches}. */
+export interface SwitchesOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -43,12 +43,12 @@ const WRITE_MS = 5_000;
 const EXTRA_MS = { shutdown: 45_000, other: 120_000 };
 const POLL_MS = 20;
 
-/** Begins the replacements of this machine's units. See state/rollouts/replacements.ts. */
-export class Replacements implements Disposable {
-  readonly #options: ReplacementsOptions;
+/** Takes the replacements of this machine's units to their last phase. See state/rollouts/replacements.ts. */
+export class Switches implements Disposable {
+  readonly #options: SwitchesOptions;
   readonly #closing = new AbortController();
 
-  constructor(options: ReplacementsOptions) {
+  constructor(options: SwitchesOptions) {
     this.#options = options;
     // A shutdown stops all units at once.
     setMaxListeners(0, this.#closing.signal);
@@ -66,7 +66,8 @@ export class Replacements implements Disposable {
     const name = `${unit}/${machineId}`;
     try {
       await withLimit(this.#closing.signal, WRITE_MS, async (signal) => {
-        const value = encodeRecord("replacement", { ...record, ...(await this.#reachOf(unit)) });
+        const reach = await this.#reachOf(unit);
+        const value = encodeRecord("replacement", { ...record, ...reach, ...this.#moveOf(name) });
         const { revision } = await store.put(keys.of("replacement", name), value, { signal });
         await view.reaches(revision, signal);
       });
@@ -113,10 +114,19 @@ export class Replacements implements Disposable {
     const extraOf = stop.mayStartFirst ? this.#templateOfExtra(model) : undefined;
     return {
       cause: stop.cause,
+      phase: "switching",
       startedAt,
       ...(model.fleet.global && { global: true }),
       ...(extraOf !== undefined && { extraOf, awaitsExtra: true }),
     };
+  }
+
+  /** Keeps the next machine of a move, which the scheduler reads once the old run has stopped. */
+  #moveOf(name: string): Pick<Records["replacement"], "next"> {
+    const { view, machineId } = this.#options;
+    const { phase, next } = view.records.replacement.get(name)?.value ?? {};
+    const isAsked = phase === "preparing" || phase === "ready";
+    return isAsked && next !== undefined && next.machine !== machineId ? { next } : {};
   }
 
   /** Describes how clients reach a unit, because its attachment is deleted when it stops. */

@@ -1,19 +1,29 @@
 import { splitPins } from "@flotilla/client/internal";
 import type { Action } from "@flotilla/scheduler";
-import type { SuccessorCause } from "../../state/kinds/replacements.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import type { ReplacementCause } from "../../state/kinds/replacements.js";
 import { isServing } from "../../state/readiness.js";
-import type { Records, UnitRecord } from "../../state/records.js";
-import { describeRefusal } from "../../state/rollouts/successors.js";
+import { encodeRecord, type Records, type UnitRecord } from "../../state/records.js";
+import {
+  describeRefusal,
+  mayGoElsewhere,
+  refusalsIn,
+  type Successor,
+} from "../../state/rollouts/successors.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import type { GuardedWrite } from "../../state/writes/guarded-writes.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 
 /** The longest time for which a preparation delays a move. */
 export const MOVE_PREPARATION_MS = 240_000;
 
 /** A unit's next run, which a machine is to prepare. */
-export interface SuccessorRequest extends Pick<Records["successor"], "cause" | "from" | "limitMs"> {
+export interface SuccessorRequest extends Pick<Successor, "machine" | "limitMs"> {
+  readonly cause: ReplacementCause;
   readonly unit: string;
-  readonly machine: string;
+  /** The machine of the run that keeps serving meanwhile. */
+  readonly from: string;
   readonly file: UnitRecord;
 }
 
@@ -39,24 +49,52 @@ export interface Cluster {
 }
 
 /** Returns the name of a request's record. */
-export function nameOf({ unit, machine }: SuccessorRequest): string {
-  return `${unit}/${machine}`;
+export function nameOf({ unit, from }: Pick<SuccessorRequest, "unit" | "from">): string {
+  return `${unit}/${from}`;
 }
 
-/** Returns the record with which a request begins. */
-export function recordOf({ cause, from, file, limitMs }: SuccessorRequest): Records["successor"] {
-  const { hash, content } = file;
-  return { cause, from, file: { hash, content }, limitMs, phase: "preparing" };
+/** A run has one replacement at a time. A shutdown cannot wait, and a move takes the newest file along. */
+export function outranks(cause: ReplacementCause, other: ReplacementCause): boolean {
+  const first: readonly ReplacementCause[] = ["restart", "replace", "update", "shutdown"];
+  return first.indexOf(cause) > first.indexOf(other);
 }
 
-/** Returns the stored record of a request. Another operation's record of the same name does not count. */
+/** Returns the write that begins a replacement, or undefined while the run's previous one is switching. */
+export function beginning(
+  request: SuccessorRequest,
+  { keys, view }: { readonly keys: RegistryKeys; readonly view: ClusterView },
+): GuardedWrite | undefined {
+  const { unit, cause, from, machine, limitMs } = request;
+  const { hash, content } = request.file;
+  const known = view.records.replacement.get(nameOf(request));
+  const earlier = known?.value;
+  if (earlier?.phase === "switching") return undefined;
+
+  const isSameMove = earlier?.next?.file.hash === hash && [earlier, request].every(mayGoElsewhere);
+  const { [machine]: _askedAgain, ...refusedBy } = isSameMove ? refusalsIn(earlier) : {};
+  const record: Records["replacement"] = {
+    cause,
+    phase: "preparing",
+    startedAt: view.states.get(unit)?.get(from)?.value.startedAt ?? 0,
+    next: { machine, file: { hash, content }, limitMs },
+    ...(Object.keys(refusedBy).length > 0 && { refusedBy }),
+  };
+  const key = keys.of("replacement", nameOf(request));
+  return {
+    compare: [unchanged(key, known?.modRevision ?? 0)],
+    success: [putOp(key, encodeRecord("replacement", record))],
+  };
+}
+
+/** Returns the stored record of a request. Another replacement of the same run does not count. */
 export function storedFor(
   view: ClusterView,
   request: SuccessorRequest,
-): Records["successor"] | undefined {
-  const record = view.records.successor.get(nameOf(request))?.value;
-  const isSame = record?.cause === request.cause && record.file.hash === request.file.hash;
-  return isSame ? record : undefined;
+): Records["replacement"] | undefined {
+  const record = view.records.replacement.get(nameOf(request))?.value;
+  if (record?.cause !== request.cause || record.phase === "switching") return undefined;
+  const { machine, file } = record.next ?? {};
+  return machine === request.machine && file?.hash === request.file.hash ? record : undefined;
 }
 
 /** Reads the machines' answers. A refusal counts at once, and readiness only once all are ready. */
@@ -98,7 +136,7 @@ export function needsPreparation(unit: string, file: UnitRecord, models: UnitMod
 /** Returns the requests for those units of the scheduler's moves that serve. */
 export function requestsForMoves(
   actions: readonly Pick<Action, "type" | "unit" | "machine">[],
-  cause: SuccessorCause,
+  cause: ReplacementCause,
   { view, models }: Cluster,
 ): SuccessorRequest[] {
   return actions.flatMap(({ type, unit, machine }) => {

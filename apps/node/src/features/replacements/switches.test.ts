@@ -1,17 +1,18 @@
 import { parseUnitName } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
+import { ReplacementController } from "../../engine/replacements/replacement-controller.js";
 import { RolloutController } from "../../engine/rollouts/rollout-controller.js";
 import { newRollout } from "../../state/rollouts/new-rollout.js";
 import { isBeingReplaced } from "../../state/rollouts/replacements.js";
 import { replicasOf } from "../../state/rollouts/surge.js";
 import { instancesOf } from "../../state/units/instances.js";
 import { DEFAULT_UPDATE } from "../deployments/plan/project-state.js";
-import { ReplacementController } from "./controller.js";
 
 const TEMPLATE = "shop-web@.service";
 const WEB = "shop-web@1.service";
 const EXTRA = "shop-web@2.service";
+const NO_REQUESTS = { takeRequests: () => new Map() };
 
 /** A deployed service whose machine has announced a move. The test plays the machines. */
 async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "", leads = true } = {}) {
@@ -37,7 +38,7 @@ async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "", lea
 
   /** Each call has a new controller, as after a change of leader. */
   async function lead(seconds: number) {
-    const controller = new ReplacementController(world);
+    const controller = new ReplacementController({ ...world, successors: NO_REQUESTS });
     for (let second = 0; second <= seconds; second++) {
       await controller.run(world.leadership());
       clock.ms += 1_000;
@@ -88,7 +89,6 @@ it.each([
 });
 
 describe("a move during a rollout", () => {
-  /** The first controller that makes a pass starts the extra instance. */
   async function startBoth() {
     const world = await startMove({ surge: true, leads: false });
     const { view, put, report } = world;
@@ -99,7 +99,7 @@ describe("a move during a rollout", () => {
     const controller = new RolloutController({ ...world, successors: undefined });
     return {
       ...world,
-      rollOut: () => controller.run(world.leadership()),
+      rollOut: () => controller.run(world.leadership()).then(() => world.lead(0)),
       serve: (unit: string) => report(unit, { hash: view.units.get(unit).value.hash }),
       isUpdated: (unit: string) => view.units.get(unit).value.hash === rollout.hash,
       extras: () => instancesOf(TEMPLATE, view).filter((unit) => unit !== WEB),
@@ -132,7 +132,7 @@ describe("a move during a rollout", () => {
     await lead(2);
     await serve(WEB);
     await lead(1);
-    expect([view.records.extraInstance.size, extras()]).toEqual([0, [EXTRA]]);
+    expect([view.records.replacement.size, extras()]).toEqual([0, [EXTRA]]);
 
     await rollOut();
     await serve(WEB);
