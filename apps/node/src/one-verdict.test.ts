@@ -14,9 +14,7 @@ const SOURCES = [
 const ALLOWED = {
   "apps/node/src/agent/health/": "runs the checks",
   "apps/node/src/agent/status/": "is the judge",
-  "apps/node/src/agent/traffic/outages.ts": "times each step of a start, of which the check is one",
-  "apps/node/src/state/readiness.ts": "derives the verdict for a machine of 0.7.0",
-  "packages/client/src/status/readiness.ts": "derives the verdict for a node of 0.7.0",
+  "packages/client/src/status/released-verdict.ts": "is the judge for a machine of 0.7.0",
   "apps/node/src/features/docker-api/view/events.ts": "reports Docker's health_status events",
   "packages/client/src/docker/state.ts": "shows Docker's Health field",
   "apps/cli/src/migrate/verify/verify-move.ts": "compares that field with Docker's own",
@@ -28,6 +26,7 @@ const JUDGEMENTS = [
   new RegExp(`\\bhealth\\)?\\s*(?:===|!==)\\s*${RESULT}`),
   /\bhealth\s*(?:=|\?\?)\s*"healthy"/,
   /\bisOneOf\([\w.?]*\bhealth,|\.includes\([\w.?]*\bhealth\)|\bswitch \([\w.?]*\bhealth\)/,
+  /\.restarts\s*(?:-|>=?)\s*[A-Za-z(]/,
   /\.awaitsPorts\b(?!\(|\?\.\()/,
 ];
 const isJudgement = (text: string): boolean => JUDGEMENTS.some((pattern) => pattern.test(text));

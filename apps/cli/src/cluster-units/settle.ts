@@ -34,8 +34,7 @@ export async function watchStarts(
 
 /** Whether a unit failed or could not be started, for example because a dependency failed. */
 export function hasFailed(state: UnitStateInfo): boolean {
-  // A unit that lacks a required one counts as starting, but only the user can provide that.
-  return runStatus(state) === "failed" || state.notStarted === "missing";
+  return runStatus(state) === "failed";
 }
 
 /** Returns each unit's state for its current file and machine, ignoring stale states. */

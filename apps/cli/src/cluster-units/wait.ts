@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DesiredState, UnitDetail, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import { failureCauseOf } from "@flotilla/client/internal/status";
 import type { Context } from "../command-context.js";
 import { CliError, INTERRUPTED } from "../errors.js";
 import { Progress } from "../output/terminal.js";
@@ -19,12 +20,6 @@ const REPORT_AFTER = 25;
  * timeouts.
  */
 const STALLED_POLLS = 240;
-
-/**
- * A required unit may be missing for this many polls (4 s), because it may have only just been
- * started.
- */
-const MISSING_POLLS = 24;
 
 /** A longer timer of Node fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -176,15 +171,13 @@ export function untilReached(
   desired: DesiredState,
   options: WaitOptions,
 ): Promise<UnitInfo> {
-  let missing = 0;
   return poll(context, `${name} to be ${desired}`, options, async () => {
     const unit = await context.api.unit(name);
     if (unit.current === desired && (desired === "launched" || !isUp(unit))) return { value: unit };
     const isMissing = unit.states.some(
-      ({ hash, notStarted }) => hash === unit.hash && notStarted === "missing",
+      (state) => state.hash === unit.hash && failureCauseOf(state) === "missing-unit",
     );
-    missing = isMissing && desired === "launched" ? missing + 1 : 0;
-    if (missing >= MISSING_POLLS) return { value: unit };
+    if (isMissing && desired === "launched") return { value: unit };
     return { waiting: unit.unplaced ?? unit.awaits ?? `it is ${unit.current}` };
   });
 }

@@ -6,6 +6,7 @@ import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import type { Engine } from "../engine/engine.js";
 import { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
+import { FileReplacements } from "../engine/replacements/file-replacements.js";
 import { NodeError } from "../errors.js";
 import { OLDEST_PEER_HEADER } from "../probe-machine.js";
 import type { RegistryKeys } from "../state/keys.js";
@@ -100,6 +101,7 @@ export class NodeRoutes {
       view,
       registry,
       reader: this.#reader,
+      replacements: new FileReplacements(options),
       peers: options.peers,
       deployChange: this.#deployChange,
       resolvers: options.resolvers ?? [],

@@ -99,6 +99,7 @@ export class UnitReader {
         done: _done,
         ended: _ended,
         notExecuted: _notExecuted,
+        recovery: _recovery,
         run: _run,
         startedAt: _startedAt,
         wasStopped: _wasStopped,

@@ -1,15 +1,20 @@
 // The one answer to "does this unit work?". The unit's machine decides, and everything else reads.
 
+import {
+  derivedCause,
+  derivedKeepsCrashing,
+  derivedReadiness,
+  REPEATED_CRASHES,
+  SET_UP_FAILED,
+} from "@flotilla/client/internal/status";
 import type { FailureCause, Readiness } from "./kinds/unit-state.js";
 import type { StateRecord } from "./records.js";
 
 export type { FailureCause, Readiness };
+export { REPEATED_CRASHES, SET_UP_FAILED };
 
 /** Why a unit has failed. */
 export type Problem = NonNullable<StateRecord["problem"]>;
-
-/** The exit codes for a program that cannot be executed, and a missing mount or device. */
-export const SET_UP_FAILED: readonly number[] = [203, 226];
 
 /** A program without a health check must stay up this long to be `stable`. */
 export const STABLE_MS = 1_000;
@@ -39,16 +44,23 @@ export function isRestarting(state: StateRecord | undefined): boolean {
   return state?.sub === "auto-restart";
 }
 
+/** Tells whether a unit has exited and is restarted, and its machine has not found it stable since. */
+export function isRecovering(state: StateRecord | undefined): boolean {
+  if (isRestarting(state) || failureCauseOf(state) === "crash-loop") return true;
+  return state?.recovery !== undefined;
+}
+
+/** Tells whether a unit's machine has seen it crash repeatedly, and it has not recovered since. */
+export function keepsCrashing(state: StateRecord | undefined): boolean {
+  if (state === undefined) return false;
+  if (failureCauseOf(state) === "crash-loop" || state.recovery === "repeated") return true;
+  return !isTimedByMachine(state) && derivedKeepsCrashing(state);
+}
+
 /** Tells whether a unit's machine has measured how long it has been up. Those of 0.7.0 do not. */
 export function isTimedByMachine(state: StateRecord | undefined): boolean {
   return state?.readiness !== undefined;
 }
-
-// Machines of 0.7.0 report only the facts. No migration can convert those: its `upgrades` would be
-// stored, and a state belongs to its machine's lease.
-
-/** With Compose's default pauses, this many crashes take as long as the agent's `LOOP`. */
-const LOOP_CRASHES = 7;
 
 /**
  * Returns how long a reader must see a unit up before it may trust `stable`, in milliseconds. It is 0 unless
@@ -58,24 +70,4 @@ export function unmeasuredMsOf(state: StateRecord, isKnown: boolean): number {
   if (isTimedByMachine(state)) return 0;
   if (state.restarts > 0) return RECOVERED_MS;
   return isKnown || state.health === "healthy" ? 0 : STABLE_MS;
-}
-
-function derivedReadiness(state: StateRecord): Readiness {
-  const { active, health = "healthy" } = state;
-  if (derivedCause(state) !== undefined) return "failed";
-  if (active === "active" || active === "reloading") {
-    return health === "healthy" && !state.awaitsPorts ? "stable" : "starting";
-  }
-  if (state.done || (state.ended !== undefined && !state.wasStopped)) return "completed";
-  return state.launched && state.ended === undefined ? "starting" : "stopped";
-}
-
-function derivedCause(state: StateRecord): FailureCause | undefined {
-  const { active, health, notStarted, crashes, container } = state;
-  const isDown = active === "failed" || isRestarting(state);
-  if (isDown && state.unprepared) return "unprepared";
-  if (isDown && SET_UP_FAILED.includes(container?.exitCode ?? 0)) return "cannot-run";
-  if (active === "failed" || (active === "inactive" && notStarted !== undefined)) return "failed";
-  if (isDown) return (crashes?.count ?? 0) >= LOOP_CRASHES ? "crash-loop" : undefined;
-  return health === "unhealthy" && active !== "inactive" ? "unhealthy" : undefined;
 }

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { withPodContainers } from "@flotilla/units/internal";
 import { pino } from "pino";
+import { ReplacementController } from "../../src/engine/replacements/replacement-controller.js";
 import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
 import { Deployer } from "../../src/features/deployments/accept/deployer.js";
 import { describeDeployment } from "../../src/features/deployments/api/progress.js";
@@ -133,6 +134,7 @@ export async function startWorld() {
     runs.delete(unit);
     return "done";
   }
+  const successors = { ofRestart: () => ({ type: "ready" }), takeRequests: () => new Map() };
   let leadership = 0;
   let controllers = [];
 
@@ -142,11 +144,12 @@ export async function startWorld() {
     await view.reaches(leadership);
     controllers = [
       new RolloutController({ ...parts, gates: [revertGate(parts)] }),
-      new RestartController({ ...parts, restart }),
+      new RestartController({ ...parts, successors, restart }),
       ...more.controllers(),
       new DeclarationController(parts),
       new VerdictController(parts),
       new DeploymentController({ ...parts, deployer, effects }),
+      new ReplacementController({ ...parts, successors }),
     ];
   }
 

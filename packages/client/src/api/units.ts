@@ -116,9 +116,19 @@ export interface UnitDetail extends UnitInfo {
  */
 export type Readiness = "starting" | "serving" | "stable" | "completed" | "failed" | "stopped";
 
-/** Why a unit's readiness is `failed`. */
+/**
+ * Why a unit's readiness is `failed`. With `missing-unit`, its machine lacks a unit that it requires.
+ * With `cannot-unload`, its machine cannot remove it, so neither its next file nor another machine can run it.
+ */
 export type FailureCause =
-  "failed" | "unhealthy" | "crash-loop" | "cannot-run" | "unprepared" | "unloadable";
+  | "failed"
+  | "unhealthy"
+  | "crash-loop"
+  | "cannot-run"
+  | "unprepared"
+  | "unloadable"
+  | "missing-unit"
+  | "cannot-unload";
 
 /** The cause of a unit's failure on its machine. */
 export interface UnitProblem {

@@ -9,5 +9,12 @@ export {
 export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
 export type { ContainerVerdict } from "./container-verdict.js";
 export { PlainLog } from "./plain-log.js";
-export { readinessOf, startObstacleOf } from "./readiness.js";
+export { failureCauseOf, readinessOf, startObstacleOf } from "./readiness.js";
+export {
+  derivedCause,
+  derivedKeepsCrashing,
+  derivedReadiness,
+  REPEATED_CRASHES,
+  SET_UP_FAILED,
+} from "./released-verdict.js";
 export { judgeServices, type ServiceVerdict } from "./service-verdict.js";

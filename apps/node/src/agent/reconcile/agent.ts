@@ -419,7 +419,7 @@ export class Agent implements AsyncDisposable {
     await Promise.all(
       workers.map(async ([name, worker]) => {
         if (await worker.prepare(targets.get(name))) this.#loads++;
-        this.#hasFailed ||= worker.loadFailure !== undefined;
+        this.#hasFailed ||= (worker.loadFailure ?? worker.loaded?.unloadFailure) !== undefined;
       }),
     );
   }

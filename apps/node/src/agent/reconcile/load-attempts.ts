@@ -16,7 +16,7 @@ export interface LoadFailure {
 
 type Target = Pick<LoadFailure, "hash" | "launch">;
 
-/** Remembers why loading one unit has failed, and spaces the attempts out. */
+/** Remembers why loading or unloading one unit has failed, and spaces the attempts out. */
 export class LoadAttempts {
   #failure: LoadFailure | undefined;
   #count = 0;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createRuntime } from "@flotilla/container";
 import { createSupervisor, type LocalSupervisor } from "@flotilla/supervisor";
 import { pino } from "pino";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { whyNotStarted } from "../status/completion.js";
 import { UnitWorker } from "./unit-worker.js";
 
@@ -35,12 +35,29 @@ async function loaded(service: string, launch: string | undefined, mayStart = ()
   await worker.prepare(target);
   worker.launch(target, 1);
   const state = () => supervisor.list()[0];
-  return { worker, start: () => supervisor.start(name), state, target };
+  return { worker, supervisor, start: () => supervisor.start(name), state, target };
 }
 
 it("records a failed start, including a refused one", async () => {
   const { worker } = await loaded("ExecStart=/bin/true\nRootImage=/image", "1");
   await expect.poll(() => worker.loaded).toMatchObject({ launch: "1", started: "failed" });
+});
+
+it("reports a failed unload, and repeats it after a pause", async () => {
+  const { worker, supervisor } = await loaded("ExecStart=/bin/true", undefined);
+  const unload = vi.spyOn(supervisor, "unload").mockRejectedValueOnce(new Error("it is busy"));
+  await worker.prepare(undefined);
+  await expect.poll(() => worker.loaded?.unloadFailure).toBe("it is busy");
+
+  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  await worker.prepare(undefined);
+  expect([worker.isLeaving, unload.mock.calls.length]).toEqual([false, 1]);
+
+  clock.mockReturnValue(Number.MAX_SAFE_INTEGER);
+  await worker.prepare(undefined);
+  clock.mockRestore();
+  await expect.poll(() => worker.loaded).toBeUndefined();
 });
 
 it("reports a missing required unit until the launch is withdrawn", async () => {

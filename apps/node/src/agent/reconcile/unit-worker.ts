@@ -28,10 +28,14 @@ export interface LoadedUnit {
   readonly startedAt?: number | undefined;
   /** The reason why the supervisor has refused that start, such as a setting that it does not support. */
   readonly refusal?: string | undefined;
+  /** The reason why the last attempt to unload it has failed, while that is still to be done. */
+  readonly unloadFailure?: string | undefined;
 }
 
 /** What the next flotillad must know about a launched unit. */
-export type Launched = Omit<LoadedUnit, "hash" | "refusal"> & { readonly launch: string };
+export type Launched = Omit<LoadedUnit, "hash" | "refusal" | "unloadFailure"> & {
+  readonly launch: string;
+};
 
 /** The effect of a launch's earlier jobs on a start that only resumes it. */
 export interface Resumption {
@@ -86,6 +90,7 @@ export class UnitWorker {
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
   readonly #onLoadFailure: UnitWorkerOptions["onLoadFailure"];
   readonly #attempts = new LoadAttempts();
+  readonly #unloadAttempts = new LoadAttempts();
   #loaded: string | undefined;
   #launched: string | undefined;
   #unloading = false;
@@ -141,7 +146,8 @@ export class UnitWorker {
     if (hash === undefined) return undefined;
     const launch = this.#launched;
     const refusal = launch === undefined ? undefined : this.#refusal;
-    return { hash, launch, started: this.#started, startedAt: this.#startedAt, refusal };
+    const start = { started: this.#started, startedAt: this.#startedAt, refusal };
+    return { hash, launch, ...start, unloadFailure: this.#unloadAttempts.failure?.reason };
   }
 
   /** The reason why the wanted file is not loaded, if an attempt has failed. */
@@ -180,6 +186,7 @@ export class UnitWorker {
   async prepare(target: UnitTarget | undefined): Promise<boolean> {
     if (this.#unloading) return false;
     if (target !== undefined && this.#loaded === target.hash) {
+      this.#forgetUnloadFailure();
       // A file with the same hash changes only how the unit is managed. Loading it restarts nothing.
       const isChanged = this.#supervisor.content(this.#name) !== target.content;
       if (isChanged) await this.#load(target);
@@ -187,7 +194,7 @@ export class UnitWorker {
       return false;
     }
     if (this.#loaded !== undefined) {
-      this.#unload();
+      this.#unload(this.#loaded);
       return false;
     }
     if (target === undefined) {
@@ -354,7 +361,15 @@ export class UnitWorker {
     return "canceled";
   }
 
-  #unload(): void {
+  #forgetUnloadFailure(): void {
+    if (this.#unloadAttempts.failure === undefined) return;
+    this.#unloadAttempts.reset();
+    this.#onLoaded(this.#name);
+  }
+
+  #unload(hash: string): void {
+    const attempt = { hash, launch: undefined };
+    if (!this.#unloadAttempts.isDue(attempt)) return;
     this.#unloading = true;
     this.#mayResume = false;
     this.#attempts.reset();
@@ -366,14 +381,17 @@ export class UnitWorker {
     unloaded.then(
       () => {
         this.#unloading = false;
+        this.#unloadAttempts.reset();
         this.#loaded = undefined;
         this.#onLoaded(this.#name);
         this.#onSettled();
       },
       (error: unknown) => {
-        // Retried at the next reconcile, not immediately.
         this.#unloading = false;
-        this.#log.warn({ reason: messageOf(error) }, "unload failed");
+        this.#log.warn({ reason: messageOf(error) }, "cannot unload the unit");
+        this.#unloadAttempts.fail(attempt, error);
+        this.#onLoaded(this.#name);
+        this.#onSettled();
       },
     );
   }

@@ -18,9 +18,9 @@ export interface Verdict {
   readonly problem?: Problem;
 }
 
-/** The reason why this machine cannot load or prepare a unit. */
+/** The reason why this machine cannot load, unload or prepare a unit. */
 export interface Obstacle {
-  readonly cause: "unprepared" | "unloadable";
+  readonly cause: "unprepared" | "unloadable" | "cannot-unload";
   readonly reason?: string;
 }
 
@@ -41,6 +41,8 @@ export interface UnitFacts {
 export interface UnitHistory {
   /** The present run has been up for long enough to count as started. */
   readonly hasLasted: boolean;
+  /** Its start has lacked a required unit for longer than that takes to arrive. */
+  readonly hasMissedUnit: boolean;
   /** It has kept crashing, and has not settled since. */
   readonly isLooping: boolean;
   /** Present if the latest attempt that has ended could not execute the program, and the next will not. */
@@ -55,7 +57,8 @@ const PREPARATIONS_MAX = 4;
 /** Returns the verdict on a unit other than a pod. */
 export function judgeReadiness(facts: UnitFacts, history: UnitHistory): Verdict {
   const { status, loaded, health, obstacle } = facts;
-  if (obstacle !== undefined && !isUp(status)) return { readiness: "failed", problem: obstacle };
+  const isBlocked = obstacle !== undefined && (!isUp(status) || obstacle.cause === "cannot-unload");
+  if (isBlocked) return { readiness: "failed", problem: obstacle };
   if (staysDown(status)) return judgeEnded(facts, history);
   if (status.active === "deactivating" && loaded.launch === undefined) {
     return { readiness: "stopped" };
@@ -83,7 +86,9 @@ function judgeEnded({ status, loaded, gaveUp }: UnitFacts, history: UnitHistory)
   }
 
   // A start that lacks a dependency is repeated once that appears.
-  if (loaded.started === "missing") return { readiness: "starting" };
+  if (loaded.started === "missing") {
+    return history.hasMissedUnit ? failed("missing-unit") : { readiness: "starting" };
+  }
   if (loaded.launch === undefined) return { readiness: "stopped" };
   if (whyNotStarted(status, loaded) !== undefined) return failed("failed");
   if (loaded.started === undefined) {

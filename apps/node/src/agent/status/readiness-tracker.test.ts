@@ -251,3 +251,34 @@ describe("a pod", () => {
     expect(verdict.problem).toEqual({ cause: "crash-loop", unit: "app", serves: true });
   });
 });
+
+it("reports a recovery from the first exit until the unit is stable", () => {
+  const unit = launched();
+  unit.start();
+  const recoveries = [unit.state.recovery];
+  for (const pause of PAUSES.slice(0, 4)) {
+    unit.crashesAfter(0.1, pause);
+    recoveries.push(unit.state.recovery);
+  }
+  unit.wait(60);
+  recoveries.push(unit.state.recovery);
+  expect(recoveries).toEqual([undefined, "begun", "begun", "begun", "repeated", undefined]);
+});
+
+it("fails a unit that lacks a required one for 4 s, although its start is repeated", () => {
+  const refused = { hash: "h", launch: undefined, started: "missing" };
+  const unit = launched({ loaded: refused });
+  unit.change({ active: "inactive", sub: "dead" });
+  unit.wait(3);
+  unit.set({ loaded: { hash: "h", launch: "h" } });
+  unit.set({ loaded: refused });
+  expect(unit.verdict).toBe("starting");
+  unit.wait(1);
+  expect(unit.verdict).toBe("missing-unit");
+});
+
+it("fails a unit that cannot be unloaded, even if it is still up", () => {
+  const unit = launched({ obstacle: { cause: "cannot-unload", reason: "it is busy" } });
+  unit.start();
+  expect(unit.state.problem).toEqual({ cause: "cannot-unload", reason: "it is busy" });
+});

@@ -3,6 +3,7 @@ import {
   failureCauseOf,
   type Problem,
   RECOVERED_MS,
+  REPEATED_CRASHES,
   readinessOf,
   STABLE_MS,
 } from "../../state/readiness.js";
@@ -21,6 +22,8 @@ import { cannotRunProblem } from "./obstacles.js";
 
 /** The longest time that crashes add without being a loop. */
 const RECOVERED_MS_MAX = 60_000;
+/** A required unit may be missing for this long, because the same command may be starting it. */
+const MISSING_MS = 4_000;
 
 /** The dependencies of {@link ReadinessTracker}. */
 export interface ReadinessTrackerOptions {
@@ -35,6 +38,7 @@ export interface ReadinessTrackerOptions {
 /** A verdict, with the crashes that the unit has not recovered from yet. */
 export interface Judgement extends Verdict {
   readonly crashes?: NonNullable<StateRecord["crashes"]>;
+  readonly recovery?: NonNullable<StateRecord["recovery"]>;
 }
 
 /** What the tracker remembers of one file of a unit. */
@@ -43,6 +47,8 @@ interface Memory {
   /** The run that is up, by its `startedAt`, and the `performance.now()` at which it came up. */
   up: { readonly run: number | undefined; readonly sinceMs: number } | undefined;
   cannotRun: Problem | undefined;
+  /** The `performance.now()` since which its start has lacked a required unit. */
+  missingSinceMs: number | undefined;
   /** The latest launch that was looked up with `isRetry`. */
   checkedLaunch: string | undefined;
   /** The launch that a machine has given up on, until it has settled. */
@@ -106,15 +112,21 @@ export class ReadinessTracker {
     if (isRetried && !isStillRetried) memory.retriedLaunch = undefined;
 
     const isLooping = isStillRetried || (loopSettleMs !== undefined && !hasLasted(loopSettleMs));
+    const missingLeftMs = MISSING_MS - missingMsOf(memory, facts);
+    if (loaded.started === "missing" && missingLeftMs > 0) pendingMs.push(missingLeftMs);
+
+    const isProven = hasLasted(provingMs(facts, crashes));
     const verdict = judgeReadiness(facts, {
-      hasLasted: hasLasted(provingMs(facts, crashes)),
+      hasLasted: isProven,
+      hasMissedUnit: missingLeftMs <= 0,
       isLooping,
       cannotRun: memory.cannotRun,
     });
     const hasRecovered = crashes === undefined || staysDown(status) || hasLasted(crashes.settleMs);
 
     this.#setTimer(status.name, memory, pendingMs);
-    return hasRecovered ? verdict : { ...verdict, crashes };
+    const recovery = isProven ? undefined : recoveryOf(status, crashes);
+    return { ...verdict, ...(!hasRecovered && { crashes }), ...(recovery && { recovery }) };
   }
 
   /** Forgets a unit that has left the machine. */
@@ -155,6 +167,7 @@ export class ReadinessTracker {
       hash,
       up: undefined,
       cannotRun: couldNotRun ? (published.problem ?? { cause: "cannot-run" }) : undefined,
+      missingSinceMs: undefined,
       checkedLaunch: undefined,
       retriedLaunch: undefined,
       timer: undefined,
@@ -162,6 +175,20 @@ export class ReadinessTracker {
     this.#memories.set(unit, memory);
     return memory;
   }
+}
+
+/** Returns for how long a unit has lacked one that it requires. Each further attempt continues that time. */
+function missingMsOf(memory: Memory, { loaded: { launch, started } }: UnitFacts): number {
+  const isAttempted = launch !== undefined && started === undefined;
+  if (started === "missing") memory.missingSinceMs ??= performance.now();
+  else if (!isAttempted) memory.missingSinceMs = undefined;
+  return memory.missingSinceMs === undefined ? 0 : performance.now() - memory.missingSinceMs;
+}
+
+/** Describes the restarts of a unit whose present run is not proven. */
+function recoveryOf(status: UnitStatus, crashes: StateRecord["crashes"]): StateRecord["recovery"] {
+  if (staysDown(status) || (status.restarts === 0 && !isPaused(status))) return undefined;
+  return (crashes?.count ?? 0) >= REPEATED_CRASHES ? "repeated" : "begun";
 }
 
 /** Returns how long a run must be up until it is `stable`. */

@@ -69,7 +69,9 @@ export class UnitReadiness {
     this.#tracker.forget(name);
   }
 
-  #obstacleOf(status: UnitStatus, { launch, refusal }: LoadedUnit): Obstacle | undefined {
+  #obstacleOf(status: UnitStatus, loaded: LoadedUnit): Obstacle | undefined {
+    const { launch, refusal, unloadFailure } = loaded;
+    if (unloadFailure !== undefined) return obstacle("cannot-unload", unloadFailure);
     if (refusal !== undefined) return obstacle("unloadable", refusal);
     const isStopped = launch === undefined && status.active === "inactive";
     if (isStopped) return undefined;

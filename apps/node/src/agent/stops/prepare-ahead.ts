@@ -25,19 +25,24 @@ export interface NextStart {
   readonly unit: string;
   readonly content: string;
   readonly limitMs: number;
+  /** Its paths and volumes are yet to be restored. */
+  readonly onlyImages?: boolean;
   readonly signal: AbortSignal;
 }
 
 /** Runs all hooks at once, and returns the first problem. It rejects only if the signal aborts. */
 export async function prepareAhead(
   hooks: readonly AheadHook[],
-  { unit, content, limitMs, signal: cancel }: NextStart,
+  { unit, content, limitMs, onlyImages, signal: cancel }: NextStart,
 ): Promise<Problem | undefined> {
   const { model: whole, diagnostics } = parseUnit(unit, content);
   if (whole === undefined) {
     const [first] = diagnostics.filter(({ severity }) => severity === "error");
     return { cause: "unprepared", message: `its file is invalid: ${first?.message ?? "unknown"}` };
   }
+
+  const all: readonly AheadHook[] = [{ prepare: checkHostPaths }, ...hooks];
+  const wanted = onlyImages ? all.filter(({ cause }) => cause === "image") : all;
 
   const { promise: outcome, resolve } = Promise.withResolvers<Problem | undefined>();
   const over = new AbortController();
@@ -50,7 +55,7 @@ export async function prepareAhead(
     });
 
     const runs = withContainers(whole).flatMap((model) =>
-      [{ prepare: checkHostPaths }, ...hooks].map(async (hook: AheadHook) => {
+      wanted.map(async (hook) => {
         const { cause = "unprepared" } = hook;
         const progress = (text: string): void => {
           status = { cause, text };

@@ -97,7 +97,8 @@ export class SuccessorPreparer implements Disposable {
     const { aheadHooks = [], log } = this.#options;
     const { unit, record } = replacement;
     const start = { unit, content: next.file.content, limitMs: next.limitMs, signal };
-    const problem = await prepareAhead(aheadHooks, start);
+    const onlyImages = record.cause === "restore";
+    const problem = await prepareAhead(aheadHooks, { ...start, onlyImages });
     if (problem) log.warn({ unit, reason: problem.message }, "cannot prepare a successor");
     const answer: Records["replacement"] =
       problem === undefined

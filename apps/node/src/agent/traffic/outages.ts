@@ -6,6 +6,7 @@ import { isStoppedForUpdate, switchOn } from "../../state/rollouts/replacements.
 import { launchOf } from "../../state/runs/launch.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import { unitStatus } from "../host/unit-status.js";
+import { takesRequests } from "../status/judge-readiness.js";
 import type { UnitContext } from "../unit-context.js";
 import { type Measurement, OutageClock, type Step } from "./outage-clock.js";
 import { serverOf } from "./unit-server.js";
@@ -138,10 +139,11 @@ export class Outages implements Disposable {
     if (run === watch.replacedRun || status?.active === "deactivating") return "stop";
     if (run === undefined) return "start";
 
+    // Without a health check, it serves once it listens.
     const health = this.#options.health.stateOf(unit);
-    if (health === "healthy") return undefined;
-    if (run !== watch.listeningRun) return "start";
-    return health === undefined ? undefined : "check";
+    const listens = run === watch.listeningRun;
+    if (takesRequests({ health, awaitsPorts: health === undefined && !listens })) return undefined;
+    return listens ? "check" : "start";
   }
 }
 

@@ -41,6 +41,7 @@ beforeEach(async () => {
     view,
     registry: new Registry({ store: store.local, keys, view }),
     reader: new UnitReader(view, models, unplaced),
+    replacements: { whenPrepared: (_unit, _file, _signal, write) => write() },
     pageSize: PAGE_SIZE,
     unavailable: () => unavailable,
   });

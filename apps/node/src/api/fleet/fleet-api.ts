@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { splitPins } from "@flotilla/client/internal";
 import * as v from "valibot";
+import type { FileReplacements } from "../../engine/replacements/file-replacements.js";
+import type { Desired } from "../../state/records.js";
 import {
   checkEdits,
   consequencesOf,
@@ -36,6 +38,8 @@ export interface FleetApiOptions {
   readonly registry: Registry;
   readonly reader: UnitReader;
   readonly peers: Peers;
+  /** Prepares the new file of a launched unit before the old run stops. */
+  readonly replacements: Pick<FileReplacements, "whenPrepared">;
   /** Entries per page (fleet's token_limit). */
   readonly pageSize: number;
   /** Pin the images and secrets that a new unit refers to. */
@@ -284,16 +288,33 @@ class FleetCall {
     } else if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);
-      const files = [{ name: item, content: pinned }];
-      checkEdits(resolvers, files);
-      refuseUnaccepted(consequencesOf(resolvers, files), {});
-      const fencing = fenceFor(resolvers, files);
-      await registry.putUnit(item, pinned, desired, { replace: true, fencing });
+      await this.#writeFile(item, pinned, desired);
     } else {
       if (options.length === 0) await stopIfActivated(item, desired, this.#options);
       await registry.setDesired(item, desired);
     }
     this.#send(isNew ? 201 : 204);
+  }
+
+  /** Writes a unit's file. One that is to keep running gets it once its machine has prepared. */
+  async #writeFile(name: string, content: string, desired: Desired): Promise<void> {
+    const { registry, view, replacements, resolvers = [] } = this.#options;
+    const files = [{ name, content }];
+    const check = (): void => {
+      checkEdits(resolvers, files);
+      refuseUnaccepted(consequencesOf(resolvers, files), {});
+    };
+    const write = async (): Promise<void> => {
+      check();
+      const fencing = fenceFor(resolvers, files);
+      await registry.putUnit(name, content, desired, { replace: true, fencing });
+    };
+    if (desired !== "launched" || !view.units.has(name)) return write();
+
+    // No machine may prepare a file that is refused. The write checks again, maybe minutes later.
+    check();
+    const next = { content, hash: unitHash(content) };
+    await replacements.whenPrepared(name, next, this.#call.signal, write);
   }
 
   async #body(): Promise<unknown> {

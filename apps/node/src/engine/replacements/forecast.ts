@@ -1,10 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Scheduler, UnitJob } from "@flotilla/scheduler";
+import { parseUnitName } from "@flotilla/units";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { jobFrom } from "../../state/placement/cluster-state.js";
 import { followerTie } from "../../state/placement/followed.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { UnitRecord } from "../../state/records.js";
+import { surgeOf } from "../../state/rollouts/surge.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
@@ -37,6 +39,19 @@ export function forecast(
   const jobs = changedJobs(files, source);
   if (jobs.size === 0) return new Map();
 
+  const planned = plannedMachines(jobs, places, source);
+  for (const [unit, { machines }] of planned) {
+    const reason = portConflictOf(unit, machines, jobs, source);
+    if (reason !== undefined) planned.set(unit, { machines: [], reason });
+  }
+  return planned;
+}
+
+function plannedMachines(
+  jobs: ReadonlyMap<string, UnitJob | undefined>,
+  places: ReadonlyMap<string, string>,
+  source: ForecastSource,
+): Map<string, Forecast> {
   return source.planner.whatIf({ units: jobs, placements: places }, (scheduler) => {
     const plan = scheduler.plan();
     const moves = plan.actions.filter(({ type }) => type === "schedule");
@@ -56,6 +71,34 @@ export function forecast(
     }
     return forecasts;
   });
+}
+
+/** The scheduler moves no unit for a port. So ask whether its own machine would take it with its new ones. */
+function portConflictOf(
+  unit: string,
+  machines: readonly string[],
+  jobs: ReadonlyMap<string, UnitJob | undefined>,
+  source: ForecastSource,
+): string | undefined {
+  const { view, planner } = source;
+  const [job, file] = [jobs.get(unit), view.units.get(unit)?.value];
+  const own = view.schedule.get(unit)?.value.machine;
+  if (job === undefined || file === undefined || !machines.includes(own ?? "")) return undefined;
+
+  const present = jobWith(unit, file, source)?.ports ?? [];
+  const ports = (job.ports ?? []).filter(
+    (port) => !present.some((old) => isDeepStrictEqual(old, port)),
+  );
+  if (ports.length === 0) return undefined;
+
+  // The update's own extra instance has the new ports, and makes way.
+  const extra = surgeOf(parseUnitName(unit).template ?? unit, view);
+  const units = new Map([...jobs, [unit, { ...job, ports }]]);
+  if (extra !== undefined) units.set(extra, undefined);
+  const changes = { units, placements: new Map([[unit, undefined]]) };
+  const verdicts = planner.whatIf(changes, (scheduler) => scheduler.explain(unit));
+  const { refusals = [] } = verdicts.find(({ machine }) => machine === own) ?? {};
+  return refusals.find(({ option }) => option === "Ports")?.reason;
 }
 
 function ofGlobalUnit(unit: string, scheduler: Scheduler, view: ClusterView): Forecast {

@@ -55,7 +55,13 @@ export function nameOf({ unit, from }: Pick<SuccessorRequest, "unit" | "from">):
 
 /** A run has one replacement at a time. A shutdown cannot wait, and a move takes the newest file along. */
 export function outranks(cause: ReplacementCause, other: ReplacementCause): boolean {
-  const first: readonly ReplacementCause[] = ["restart", "replace", "update", "shutdown"];
+  const first: readonly ReplacementCause[] = [
+    "restart",
+    "replace",
+    "update",
+    "restore",
+    "shutdown",
+  ];
   return first.indexOf(cause) > first.indexOf(other);
 }
 

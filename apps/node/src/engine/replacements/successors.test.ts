@@ -8,6 +8,7 @@ import { pino } from "pino";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { serve } from "../../../test/support/serve.js";
 import { SuccessorPreparer } from "../../agent/stops/successor-preparer.js";
+import { fleetApi } from "../../api/fleet/fleet-api.js";
 import { Router } from "../../api/router.js";
 import { unitRoutes } from "../../api/unit-routes.js";
 import { registryKeys } from "../../state/keys.js";
@@ -22,6 +23,7 @@ import { Registry, unitHash } from "../../state/writes/registry.js";
 import { DrainController } from "../drains/drain-controller.js";
 import { rebalance } from "../placement/rebalance.js";
 import { RolloutController } from "../rollouts/rollout-controller.js";
+import { FileReplacements } from "./file-replacements.js";
 import { ReplacementController } from "./replacement-controller.js";
 import { ShutdownGate } from "./shutdown-gate.js";
 import { Successors } from "./successors.js";
@@ -220,12 +222,30 @@ describe("an update", () => {
     expect(cluster.prepared).toEqual([`m1 ${WEB}`, `m2 ${WEB}`]);
   });
 
+  it("is refused a port that another unit on its machine keeps", async () => {
+    const cluster = await startCluster({ m1: {} });
+    const [first, second] = [81, 82].map((port) => container(`PublishPort=${port}:80`));
+    await cluster.run(WEB, first, "m1");
+    await cluster.run("b.service", second, "m1");
+    await cluster.rollOut(WEB, second);
+    await cluster.pass();
+    cluster.clock.ms += 3_000;
+    await cluster.pass();
+
+    expect(cluster.rollout().reason).toContain("port 82/tcp is used by b.service");
+    expect(cluster.fileOf()).toBe(first);
+  });
+
   it("lets two services swap their ports", async () => {
     const cluster = await startCluster({ m1: {} });
     const [first, second] = [81, 82].map((port) => container(`PublishPort=${port}:80`));
     await cluster.run("a.service", first, "m1");
     await cluster.run("b.service", second, "m1");
     await cluster.rollOut("a.service", second);
+    await cluster.pass();
+    await cluster.pass();
+    expect(cluster.view.records.replacement.size).toBe(0);
+
     await cluster.rollOut("b.service", first);
     await cluster
       .after(() => ["a.service", "b.service"].map(cluster.fileOf))
@@ -315,6 +335,24 @@ describe("start --replace", () => {
     cluster.prepare = failsOn();
     await replace(container("Exec=new"));
     expect(cluster.fileOf()).toBe(container("Exec=new"));
+  });
+
+  it("is refused through fleet's API too", async () => {
+    const cluster = await startCluster({ m1: {} });
+    cluster.prepare = failsOn("m1");
+    await cluster.run(WEB, container(), "m1");
+    const parts = { registry: new Registry(cluster), replacements: new FileReplacements(cluster) };
+    const router = new Router();
+    router.mount("/fleet/v1", fleetApi({ ...cluster, ...parts, unavailable: () => undefined }));
+
+    const options = [{ section: "Container", name: "Image", value: "other" }];
+    const response = await fetch(`${(await serve(router)).url}/fleet/v1/units/${WEB}`, {
+      method: "PUT",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ desiredState: "launched", options }),
+    });
+    expect([response.status, cluster.fileOf()]).toEqual([409, container()]);
+    expect(await response.text()).toContain("cannot pull busybox");
   });
 
   it("is refused if the file fits nowhere, unless the unit is out of service", async () => {
@@ -466,6 +504,17 @@ it("a move keeps its next machine while it switches, and holds back the next rep
   expect([record().phase, cluster.fileOf()]).toEqual(["switching", container()]);
   cluster.clock.ms += 30_000;
   await cluster.after(() => cluster.fileOf()).toBe(container("Exec=new"));
+});
+
+it("a restore fetches its image, and needs no path that it may bring back", async () => {
+  const cluster = await startCluster({ m1: {} });
+  const content = container("Volume=/no/such/path:/data");
+  const next = { machine: "m1", file: { hash: unitHash(content), content }, limitMs: 60_000 };
+  const record = { cause: "restore", phase: "preparing", startedAt: 1, next };
+  await cluster.put("replacement", `${WEB}/m1`, record);
+  const phase = () => cluster.view.records.replacement.get(`${WEB}/m1`).value.phase;
+  await expect.poll(phase).toBe("ready");
+  expect(cluster.prepared).toEqual([`m1 ${WEB}`]);
 });
 
 it("a drain waits for the update of a unit", async () => {

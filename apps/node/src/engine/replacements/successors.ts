@@ -35,8 +35,8 @@ export interface NextRun {
 
 /** The circumstances of an update. */
 export interface UpdateOptions {
-  /** `update` by default. */
-  readonly cause?: "update" | "replace";
+  /** `update` by default. A `restore` brings data back, so only its images can be checked. */
+  readonly cause?: "update" | "replace" | "restore";
   /** The longest time that a machine may take. */
   readonly limitMs: number;
   /** The units that are destroyed first. Their room counts as free. */
@@ -109,7 +109,7 @@ export class Successors {
     let misfit: Refusal | undefined;
     for (const { unit, file, from } of interrupted) {
       const { machines = from, reason } = forecasts.get(unit) ?? {};
-      if (reason !== undefined) misfit ??= misfitOf(unit, reason, view);
+      if (reason !== undefined && cause !== "restore") misfit ??= misfitOf(unit, reason, view);
       if (!needsPreparation(unit, file, models)) continue;
       // The further machines of a global unit have no run to interrupt.
       const staying = machines.filter((machine) => from.includes(machine));

@@ -9,6 +9,8 @@ export interface UnitLook {
   readonly condition: "coming" | "good" | "bad" | "idle";
   /** It is in service at this moment, however briefly. */
   readonly serving: boolean;
+  /** Its name in messages, if that is not the one in the record. */
+  readonly shown?: string;
   /** Why it is bad. */
   readonly reason?: string;
   /** The facts behind `reason`. */
@@ -74,10 +76,11 @@ const isIdle = ({ condition }: Unit): boolean => condition === "idle";
 /** Describes the failure of a bad unit. */
 export function failureOf({
   name,
+  shown = name,
   reason = "failed",
   failure,
 }: Unit): Pick<Turn, "reason" | "failure"> {
-  return { reason: `${name} ${reason}`, ...(failure && { failure }) };
+  return { reason: `${shown} ${reason}`, ...(failure && { failure }) };
 }
 
 /** Decides the next step from the record and the units alone, so that any leader can continue. */
@@ -184,5 +187,5 @@ function end(phase: RolloutRecord["phase"], notes: readonly string[]): Turn {
 function stillBad([first, ...more]: readonly Unit[]): string {
   if (first === undefined) return "";
   const others = more.length > 0 ? ` and ${more.length} more` : "";
-  return `still out of service: ${first.name}${others}`;
+  return `still out of service: ${first.shown ?? first.name}${others}`;
 }

@@ -1,6 +1,7 @@
 import { isOneOf } from "@flotilla/internal";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
-import { failureCauseOf, isRestarting, isServing, readinessOf } from "../../state/readiness.js";
+import { failureCauseOf, isRecovering, isServing, readinessOf } from "../../state/readiness.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { isClusterTimer, launchOf, timedRunOf } from "../../state/runs/launch.js";
@@ -40,7 +41,6 @@ interface Observation {
   /** The last observed state, and when it began. */
   readonly state: string;
   readonly sinceMs: number;
-  readonly restarts: number | undefined;
   readonly wasHealthy: boolean;
 }
 
@@ -104,7 +104,8 @@ export class Observer {
     if (!models.get(unit, file).model?.fleet.global) return this.#look(unit, file, "", expected);
     const looks = this.machinesOf(unit).map((machine) => {
       const look = this.lookOn(unit, machine, expected);
-      return look.reason === undefined ? look : { ...look, reason: `${look.reason} on ${machine}` };
+      const reason = look.reason && `${look.reason} on ${nameOfMachine(view, machine)}`;
+      return { ...look, shown: unit, ...(reason && { reason }) };
     });
     const worst =
       looks.find(({ condition }) => condition === "bad") ??
@@ -116,9 +117,11 @@ export class Observer {
 
   /** Observes a global unit on one machine. */
   lookOn(unit: string, machine: string, expected: Expectations): UnitLook {
-    const file = fileOn(this.#options.view, unit, machine);
+    const { view } = this.#options;
+    const file = fileOn(view, unit, machine);
     if (file === undefined) return { hash: undefined, condition: "idle", serving: false };
-    return this.#look(unit, file, machine, expected);
+    const shown = `${unit} on ${nameOfMachine(view, machine)}`;
+    return { ...this.#look(unit, file, machine, expected), shown };
   }
 
   /** The machines that a global unit has to run on. */
@@ -156,9 +159,7 @@ export class Observer {
       return { hash, condition: "bad", serving, reason, failure };
     };
     const isOver = !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
-    const problem =
-      (current && problemOf(current, entry.restarts)) ??
-      ((isOver || holdsNothing(run)) && "exited");
+    const problem = (current && problemOf(current)) ?? ((isOver || holdsNothing(run)) && "exited");
     // A Compose service may run once without being a job. Its exit fails only a unit that was in service,
     // or the extra instance, which must serve in such a unit's place.
     const mayExit = expected.excused?.includes(unit) && unit !== expected.extra;
@@ -204,7 +205,7 @@ export class Observer {
     if (container === undefined) return reason === undefined ? "" : `: ${reason}`;
 
     const own = this.#options.view.states.get(container)?.get(machine)?.value;
-    const problem = (own && problemOf(own, 0)) ?? "failed";
+    const problem = (own && problemOf(own)) ?? "failed";
     return `: ${container} ${PROBLEMS[problem]}${this.#detailOf(own, machine)}`;
   }
 
@@ -247,7 +248,6 @@ export class Observer {
       firstMs: known?.firstMs ?? now,
       state: words,
       sinceMs: known !== undefined && known.state === words ? known.sinceMs : now,
-      restarts: known?.restarts ?? record?.restarts,
       wasHealthy: known?.wasHealthy === true || isServing(record),
     };
     places.set(place, entry);
@@ -274,13 +274,11 @@ function isSuccess(
   return holdsNothing(run) || (state?.run?.exit?.failed === false && state.run.launch === launch);
 }
 
-/** Returns the reason to stop a rollout. Even a single exit is one. `before` is the earlier count of restarts. */
-function problemOf(state: StateRecord, before: number | undefined): Problem | undefined {
+/** Returns the reason to stop a rollout. Even a single exit is one. */
+function problemOf(state: StateRecord): Problem | undefined {
   const cause = failureCauseOf(state);
   const isBrokenPod = state.problem?.unit !== undefined && !isServing(state);
   if (cause === "unhealthy" || isBrokenPod) return "unhealthy";
   if (isOneOf(cause, ["unprepared", "unloadable"]) || state.active === "failed") return "failed";
-
-  const hasRestarted = before !== undefined && state.restarts > before;
-  return isRestarting(state) || hasRestarted ? "restarted" : undefined;
+  return isRecovering(state) ? "restarted" : undefined;
 }

@@ -229,9 +229,10 @@ it("an earlier rollout's failure does not affect the next rollout of the same fi
   await store.put(keys.schedule(name), encodeRecord("schedule", { machine: "m1", reason: "" }));
   const content = "[Service]\nExecStart=/new\n";
   const strategy = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: false };
-  /** Runs the controller while the unit is active with this restart count. */
-  const phaseAfter = async (restarts: number): Promise<string | undefined> => {
-    const state = { load: "loaded", active: "active", sub: "", mainPid: 1, restarts, changedAt: 0 };
+  /** Runs the controller while the unit is active with this verdict. */
+  const phaseAfter = async (verdict: object): Promise<string | undefined> => {
+    const facts = { load: "loaded", active: "active", sub: "", mainPid: 1, restarts: 1 };
+    const state = { ...facts, changedAt: 0, readiness: "stable", ...verdict };
     const record = encodeRecord("state", { ...state, hash: unitHash(content), launched: true });
     await view.reaches((await store.put(keys.state(name, "m1"), record)).revision);
     await controller.run(leadership);
@@ -239,10 +240,10 @@ it("an earlier rollout's failure does not affect the next rollout of the same fi
     return view.rollouts.get(name)?.value.phase;
   };
   await rollOut(name, content, [name], { strategy: { ...strategy, healthyMs: 60_000 } });
-  expect(await phaseAfter(0)).toBe("running");
-  expect(await phaseAfter(1)).toBe("failed");
+  expect(await phaseAfter({})).toBe("running");
+  expect(await phaseAfter({ readiness: "serving", recovery: "begun" })).toBe("failed");
   await rollOut(name, content, [name], { strategy });
-  expect(await phaseAfter(1)).toBe("done");
+  expect(await phaseAfter({})).toBe("done");
 });
 
 it("schedules another pass for the end of the healthy period", async () => {

@@ -20,7 +20,10 @@ export function withSurge(
   { extra, fileFor, look }: SurgeFacts,
 ): RolloutStep {
   if (!strategy.surge || step.type !== "replace") return step;
-  const serving = step.units.find((unit) => look(unit).serving && look(unit).condition !== "bad");
+  // A rollback takes the failed version off at once.
+  const isWorthKeeping = ({ serving, condition }: UnitLook): boolean =>
+    serving && (phase === "running" || condition !== "bad");
+  const serving = step.units.find((unit) => isWorthKeeping(look(unit)));
   const hash = serving && fileFor(serving);
   if (hash === undefined) return step;
   if (extra === undefined) return { type: "surge", hash };

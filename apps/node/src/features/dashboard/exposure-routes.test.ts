@@ -64,7 +64,11 @@ async function startExposed() {
   for (const add of [exposureRoutes, loginRoutes, tokenRoutes, unitRoutes, rolloutRoutes]) {
     add(router, parts);
   }
-  const fleet = fleetApi({ ...parts, unavailable: () => undefined });
+  const fleet = fleetApi({
+    ...parts,
+    replacements: { whenPrepared: (_unit, _file, _signal, write) => write() },
+    unavailable: () => undefined,
+  });
   for (const prefix of FLEET_PREFIXES) router.mount(prefix, fleet);
   const { url } = await serve(router);
   const admin = createClient({ endpoints: [url] });

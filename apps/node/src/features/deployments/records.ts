@@ -34,8 +34,6 @@ const TaskSchema = fields({
   wasHealthy: v.exactOptional(v.boolean()),
   /** It has failed because a container could not be set up, or its program could not be executed. */
   notExecuted: v.exactOptional(v.boolean()),
-  /** The restarts that its units had when it found them ready. Units without any are left out. */
-  restarts: v.exactOptional(v.record(v.string(), v.number())),
   state: v.picklist(["waiting", "applying", "done", "failed", "reverted", "skipped"]),
   /** The index of the step that is next or in progress. */
   step: v.number(),

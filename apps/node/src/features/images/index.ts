@@ -9,6 +9,7 @@ import { type Names, namesFeature } from "../names/index.js";
 import { type Network, networkFeature } from "../network/index.js";
 import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { checkAccounts } from "./accounts.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { AttachedRuns } from "./attached-runs.js";
 import { PrivateNetworks } from "./builds/private-network.js";
@@ -265,7 +266,11 @@ async function openImages(
       async prepare(request) {
         if (request.model.container === undefined) return;
         const digest = await containers.fetch(request);
-        await engine?.load(digest, request);
+        if (engine !== undefined) return await engine.load(digest, request);
+        const { signal } = request;
+        await checkAccounts(request, (file) =>
+          service.run("accounts", { digest, file }, { signal }),
+        );
       },
     },
     runtime: inEngine ? undefined : oci,

@@ -12,6 +12,7 @@ import type {
 } from "@flotilla/client";
 import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
+import type { AccountFile } from "./accounts.js";
 import type { JobNetwork } from "./builds/job-network.js";
 import type { BuildTrust } from "./trust/base-images.js";
 
@@ -213,6 +214,8 @@ export interface Jobs {
     takes: { container: string; digest: string; owner?: LayerOwner | undefined };
     gives: PreparedImage;
   };
+  /** Lists the names in an account file of a stored image. */
+  accounts: { takes: { digest: string; file: AccountFile }; gives: string[] };
   /** Returns what `prepare` returned for the container. */
   adopt: { takes: { container: string; owner?: LayerOwner | undefined }; gives: PreparedImage };
   changes: { takes: { container: string }; gives: ContainerChange[] };

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { checkWithGateways, choosePorts } from "./host-ports.js";
+import { checkPortsAhead, checkWithGateways, choosePorts } from "./host-ports.js";
 
 const span = (first: number, last = first) => ({ first, last });
 const tcp = { container: span(80), protocol: "tcp" } as const;
@@ -20,6 +20,18 @@ it("takes the first free ports of a range, by address and protocol", async () =>
   ] as const;
   const ports = await choosePorts(mappings, taken, free);
   expect(ports.map(({ host }) => host)).toEqual([8002, 8000, 8001, 30_000, 30_003]);
+});
+
+it("finds ahead that the host has a port, unless that is a container's", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const { port } = server.address();
+  const mappings = [{ ...tcp, ip: "127.0.0.1", host: span(port) }];
+
+  await expect(checkPortsAhead(mappings, [])).rejects.toThrow("used by a process on the host");
+  const ofOldRun = { host: port, container: 80, count: 1, protocol: "tcp" };
+  await expect(checkPortsAhead(mappings, [ofOldRun])).resolves.toBeUndefined();
 });
 
 it("names the unit that has a port", async () => {

@@ -72,6 +72,24 @@ export async function choosePorts(
   return chosen;
 }
 
+/**
+ * Throws `address-in-use` if the host keeps a port from a container that is to start later. The ports that
+ * containers have now are left to the scheduler, because those may stop first.
+ */
+export async function checkPortsAhead(
+  mappings: readonly PortMapping[],
+  ofContainers: readonly HostPorts[],
+  findObstacle: (ports: HostPorts) => Promise<string | undefined> = bindError,
+): Promise<void> {
+  const fixed = mappings.filter(({ host }) => host !== undefined);
+  await choosePorts(fixed, [], async (ports) => {
+    if (ofContainers.some((other) => collide(ports, other))) return undefined;
+    // The address may be the gateway of a subnet that the start creates.
+    const obstacle = await findObstacle(ports);
+    return obstacle === NO_ADDRESS ? undefined : obstacle;
+  });
+}
+
 /** Tells whether two ranges have a port in common on some address. */
 export function collide(a: HostPorts, b: HostPorts): boolean {
   const isOnAll = [a.ip, b.ip].some((ip) => ip === undefined || ip === "::");

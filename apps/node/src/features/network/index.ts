@@ -10,6 +10,7 @@ import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from ".
 import { JOIN_GUARDS, membershipFeature } from "../membership/index.js";
 import { NETWORK_CHECKS, type Projects, projectsFeature } from "../projects/index.js";
 import { secretsFeature } from "../secrets/index.js";
+import { portsAheadHook } from "./ahead-hook.js";
 import { containerAddresses } from "./attachments.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
@@ -107,6 +108,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
       trialHook(view, network !== undefined),
       ...(network ? [networkHook(network, context), podAddressHook(network)] : []),
     ],
+    ...(network && { aheadHook: portsAheadHook(network, context) }),
     checks: {
       cluster: () => clusterFindings(view),
       machine() {

@@ -50,10 +50,7 @@ export class Reservations {
     const clash =
       routeClash(networks, peer) && routeClash(networks, await this.#options.observePeer());
     if (clash) throw clash;
-    // As in Docker, a container that is only on the machines' own network needs no published port.
-    const isDirect = networks.length > 0 && networks.every(({ own }) => own?.driver);
-    const isHidden = isDirect || (isInternal({ networks }) && !request.keepsPorts);
-    const mappings = isHidden ? [] : (request.publishedPorts ?? []);
+    const mappings = hidesPorts(networks, request.keepsPorts) ? [] : (request.publishedPorts ?? []);
     const gateways = networks.flatMap(({ own }) => (own && !own.driver ? own.gateway : []));
     const chosen = await choosePorts(mappings, this.#portUsers(peer), checkWithGateways(gateways));
     const ports = byFamily(mappings, chosen, request.opensIpv6 === true);
@@ -95,6 +92,13 @@ export class Reservations {
       ),
     ];
   }
+}
+
+/** Tells whether a container's networks leave its ports unpublished. */
+export function hidesPorts(networks: AttachmentRecord["networks"], keepsPorts = false): boolean {
+  // As in Docker, a container that is only on the machines' own network needs no published port.
+  const isDirect = networks.length > 0 && networks.every(({ own }) => own?.driver);
+  return isDirect || (isInternal({ networks }) && !keepsPorts);
 }
 
 function routeClash(networks: AttachmentRecord["networks"], peer: Peer): NodeError | undefined {

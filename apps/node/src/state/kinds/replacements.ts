@@ -5,10 +5,10 @@ import { type Audience, type FollowedRecord, fields, openCode, type WorkerWrite 
 
 /**
  * Why a unit is replaced. A `move` is that of a drain, or one that spreads replicas. `replace` is a
- * request that gives a unit another file without a rollout.
+ * request that gives a unit another file without a rollout. `restore` is a rollback with data.
  */
 export type ReplacementCause =
-  "update" | "replace" | "restart" | "move" | "rebalance" | "volume-move" | "shutdown";
+  "update" | "replace" | "restore" | "restart" | "move" | "rebalance" | "volume-move" | "shutdown";
 
 const replacement = fields({
   cause: openCode<ReplacementCause>(),

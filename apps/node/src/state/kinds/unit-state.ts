@@ -27,6 +27,8 @@ const schemas = {
         serves: v.exactOptional(v.boolean()),
       }),
     ),
+    /** Present from an exit that is followed by a restart until it is `stable`. Part of the verdict. */
+    recovery: v.exactOptional(openCode<"begun" | "repeated">()),
     load: v.string(),
     active: v.string(),
     sub: v.string(),

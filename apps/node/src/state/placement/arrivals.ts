@@ -72,7 +72,7 @@ export function stateOnTarget(unit: string, view: ClusterView): StateRecord | un
 /** Whether a unit is still starting. Crash loops and running batch jobs do not count. */
 function starts(state: StateRecord, model: UnitModel | undefined): boolean {
   const readiness = readinessOf(state);
-  if (readiness === "failed" || state.notStarted === "missing") return false;
+  if (readiness === "failed") return false;
   // The machine has loaded it, and is about to launch it.
   if (!state.launched) return true;
   const isRunningBatch = state.active === "activating" && model !== undefined && isBatch(model);

@@ -1,13 +1,13 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { awaitedBy } from "../../../api/explain-state.js";
+import { isRestarting, keepsCrashing, readinessOf } from "../../../state/readiness.js";
 import { containerChanges } from "../../pods/index.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { CANNOT_RUN, keepsCrashing } from "./container-watch.js";
+import { CANNOT_RUN } from "./container-watch.js";
 import { blockedStart } from "./dependencies.js";
 import { isUnprepared, judgeContainer } from "./judge-container.js";
-import { restartsOf } from "./late-restarts.js";
 import { recordInputs } from "./record-inputs.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
@@ -45,16 +45,19 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
         return { ...outcome, notExecuted: decision === CANNOT_RUN };
       }
       if (decision.type !== "ready") waiting ??= unit;
-      const hasCrashes = keepsCrashing(container) || container.state?.crashes !== undefined;
+      const { state } = container;
+      const hasCrashes = keepsCrashing(state) || state?.crashes !== undefined;
       if (decision.type !== "ready" && hasCrashes) {
         ifLate ??= failed(unit, container, "keeps exiting", step, run);
       }
-      if (keepsCrashing(container)) ifSuperseded ??= superseded(unit);
+      // A run that follows a few crashes may be the one that works.
+      const isDown = isRestarting(state) || readinessOf(state) === "failed";
+      if (keepsCrashing(state) && isDown) ifSuperseded ??= superseded(unit);
       if (decision.type === "waiting" && decision.leftMs)
         ms = Math.min(ms ?? Infinity, decision.leftMs);
     }
   }
-  if (waiting === undefined) return succeeded(step, run);
+  if (waiting === undefined) return recordInputs(step, run);
 
   const awaits = awaitedBy(waiting.name, view, models);
   const outcome = inTime(run, waiting.shown, {
@@ -72,17 +75,6 @@ function timeoutHint({ folder }: ProjectUnit, { view, origin, project }: StepRun
   const deployment = view.records.deployment.get(origin.deployment)?.value;
   if (deployment?.action !== "up" || deployment.updates !== undefined) return hint;
   return `${hint}, or raise ${folder ? "--deadline of deploy" : "--wait-timeout of up"}`;
-}
-
-/** Returns the outcome of a step whose containers have all reached its state. */
-function succeeded(step: AwaitStep, run: StepRun): Outcome {
-  const outcome = recordInputs(step, run);
-  if (step.until !== "ready") return outcome;
-
-  const restarts = restartsOf(
-    step.units.flatMap((name) => run.reader.unit(run.project, name) ?? []),
-  );
-  return Object.keys(restarts).length > 0 ? { ...outcome, restarts } : outcome;
 }
 
 /** Waits until no machine runs the step's units or, for `gone`, reports them at all. */

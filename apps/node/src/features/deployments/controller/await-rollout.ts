@@ -47,7 +47,7 @@ export function awaitRollout(
   const { phase, reason, failure } = rollout;
   if (phase === (isOwn ? "done" : "reverted")) return { type: "next" };
 
-  const isReverted = phase === "reverted";
+  const isReverted = phase === "reverted" && !failure?.untouched;
   const ofChange = isReverted ? rolledBack(hasData) : "the update is stopped";
   const outcome = failure?.untouched ? KEPT_RUNNING : ofChange;
   const cause = `cannot update ${service}: ${inWords(reason, failure, service, run)}`;

@@ -3,6 +3,7 @@ import {
   failureCauseOf,
   isRestarting,
   isServing,
+  keepsCrashing,
   readinessOf,
   STABLE_MS,
   unmeasuredMsOf,
@@ -24,8 +25,6 @@ export const WAITING: Decision = { type: "waiting" };
 export const CANNOT_RUN: Decision = { type: "failed", reason: "cannot run its command" };
 const KEEPS_EXITING: Decision = { type: "failed", reason: "keeps exiting" };
 
-/** The restarts after which a monitored start fails, and any other gives way to the next command. */
-const RESTARTS_MAX = 4;
 /** The time after the start of the other services in which a crashing program may need a third that restarts. */
 const OTHERS_MS = 20_000;
 /** How long a container in a crash loop gets to settle. */
@@ -38,7 +37,7 @@ export interface WatchOptions {
   readonly isJob: boolean;
   /** It may be unhealthy until the deadline. */
   readonly isPatient: boolean;
-  /** It may restart only a few times. Unless it is known, it must also serve for this long. */
+  /** It must not keep crashing. Unless it is known, it must also serve for this long. */
   readonly monitorMs?: number | undefined;
 }
 
@@ -52,26 +51,24 @@ export interface Look {
   readonly isUnprepared: boolean;
 }
 
-/** Tells whether a container has crashed so often that the next command may be its fix. */
-export function keepsCrashing({ state }: Container): boolean {
-  if (failureCauseOf(state) === "crash-loop") return true;
-  return isRestarting(state) && (state?.restarts ?? 0) >= RESTARTS_MAX;
-}
-
-/** Counts the runs of a container that begin after a moment. */
-class LaterRuns {
-  #latest: number | undefined;
-  #count = 0;
+/** The first run of a container that begins after a moment. */
+class NextRun {
+  /** The `startedAt` of the run before it, and its own. */
+  readonly #before: number | undefined;
+  #own: number | undefined;
+  #isOver = false;
 
   constructor(state: StateRecord) {
-    this.#latest = state.startedAt;
+    this.#before = state.startedAt;
   }
 
-  /** Takes note of a state, and tells whether one of these runs has exited. */
-  haveExited(state: StateRecord): boolean {
-    if (state.startedAt !== undefined && state.startedAt !== this.#latest) this.#count++;
-    this.#latest = state.startedAt ?? this.#latest;
-    return this.#count > (isRestarting(state) ? 0 : 1);
+  /** Takes note of a state, and tells whether the run has exited. */
+  hasExited(state: StateRecord): boolean {
+    const { startedAt = this.#own ?? this.#before } = state;
+    if (startedAt === this.#before) return this.#isOver;
+    this.#own ??= startedAt;
+    this.#isOver ||= startedAt !== this.#own;
+    return this.#isOver || isRestarting(state);
   }
 }
 
@@ -83,9 +80,9 @@ export class ContainerWatch {
   readonly #options: WatchOptions;
   #phase = "";
   #phaseSinceMs = 0;
-  #restartsAtFirst: number | undefined;
-  #sinceFirstLook: LaterRuns | undefined;
-  #sinceOthersStarted: LaterRuns | undefined;
+  #wasCrashing: boolean | undefined;
+  #sinceFirstLook: NextRun | undefined;
+  #sinceOthersStarted: NextRun | undefined;
   #excusedUntilMs = -Infinity;
   #loopingSinceMs: number | undefined;
 
@@ -134,16 +131,17 @@ export class ContainerWatch {
     const { isPatient, monitorMs } = this.#options;
     const cause = failureCauseOf(state);
     const hasLoopPersisted = this.#followLoop(state, look);
-    this.#sinceFirstLook ??= new LaterRuns(state);
-    const hasExitedAgain = this.#sinceFirstLook.haveExited(state);
+    this.#sinceFirstLook ??= new NextRun(state);
+    const hasExitedAgain = this.#sinceFirstLook.hasExited(state);
 
     if (cause === "unhealthy" && !isPatient) return { type: "failed", reason: "is unhealthy" };
     if (hasExitedAgain && (cause === "cannot-run" || look.isUnprepared)) return CANNOT_RUN;
     if (hasLoopPersisted) return KEEPS_EXITING;
 
-    this.#restartsAtFirst ??= state.restarts;
-    const restarts = state.restarts - this.#restartsAtFirst;
-    return monitorMs !== undefined && restarts >= RESTARTS_MAX ? KEEPS_EXITING : undefined;
+    // One that crashed before may need another service of the deployment, and is treated like a loop.
+    this.#wasCrashing ??= keepsCrashing(state);
+    const hasBegunToCrash = !this.#wasCrashing && hasExitedAgain && keepsCrashing(state);
+    return monitorMs !== undefined && hasBegunToCrash ? KEEPS_EXITING : undefined;
   }
 
   /** Tells whether a crash loop has outlasted the start of all other services. */
@@ -151,8 +149,8 @@ export class ContainerWatch {
     if (areOthersStarting) this.#excusedUntilMs = nowMs + OTHERS_MS;
     const isExcused = nowMs < this.#excusedUntilMs;
     if (isExcused) this.#sinceOthersStarted = undefined;
-    this.#sinceOthersStarted ??= new LaterRuns(state);
-    const hasExitedAgain = this.#sinceOthersStarted.haveExited(state);
+    this.#sinceOthersStarted ??= new NextRun(state);
+    const hasExitedAgain = this.#sinceOthersStarted.hasExited(state);
 
     const isLooping = failureCauseOf(state) === "crash-loop" && !isExcused;
     this.#loopingSinceMs = isLooping ? (this.#loopingSinceMs ?? nowMs) : undefined;

@@ -20,6 +20,7 @@ import { setProjectTags } from "../../images/index.js";
 import { resourceId } from "../../projects/index.js";
 import { listVolumes, unchangedVolumes } from "../../volumes/index.js";
 import type { DataStep } from "../plan/program.js";
+import { awaitRestoredUnits } from "./await-successors.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
 import { jointWrites } from "./write-steps.js";
 
@@ -61,7 +62,7 @@ function commitData(step: DataStep, run: StepRun): Outcome {
   const prepared = memory.answer("", () => prepare(step, run))?.value;
   if (prepared === undefined) return { type: "wait", ms: ANSWER_MS };
   if ("failure" in prepared) return { type: "fail", failure: prepared.failure };
-  if (isTrial) return { type: "next" };
+  if (isTrial) return awaitRestoredUnits(run) ?? { type: "next" };
 
   // Nothing may have overtaken the deployment while the machines worked.
   const { id, record, omitted = [] } = prepared;

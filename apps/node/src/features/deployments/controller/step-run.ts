@@ -27,8 +27,6 @@ export type Outcome =
       readonly revise?: (record: DeploymentRecord) => DeploymentRecord;
       /** The following step has nothing to wait for. */
       readonly skips?: boolean;
-      /** The restarts so far of the units that it has found ready. Absent if there are none. */
-      readonly restarts?: Record<string, number>;
     }
   | {
       readonly type: "fail";

@@ -52,10 +52,5 @@ export function afterOutcome(record: TaskRecord, { steps }: Task, outcome: Outco
     };
   }
   const step = record.step + (outcome.skips ? 2 : 1);
-  return {
-    ...record,
-    step,
-    state: step >= steps.length ? "done" : "applying",
-    ...(outcome.restarts && { restarts: outcome.restarts }),
-  };
+  return { ...record, step, state: step >= steps.length ? "done" : "applying" };
 }

@@ -11,7 +11,7 @@ import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { keepImage, summarize } from "./kept.js";
 import { forgetOwner, isOwnedBy, recordOwner } from "./layer-owner.js";
 
-type LayerJobs = "prepare" | "adopt" | "changes" | "commit" | "discard";
+type LayerJobs = "accounts" | "prepare" | "adopt" | "changes" | "commit" | "discard";
 
 const pinOf = (container: string): string => `container-${container}`;
 
@@ -62,6 +62,11 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
   }
 
   return {
+    async accounts({ digest, file }, context) {
+      const root = await store.unpack(digest, transferOptions(context));
+      const text = new TextDecoder().decode(await store.readFile(root, file));
+      return text.split("\n").map((line) => line.split(":", 1)[0] ?? "");
+    },
     prepare: ({ container, digest, owner }, context) =>
       inTurn(container, async () => {
         context.signal.throwIfAborted();

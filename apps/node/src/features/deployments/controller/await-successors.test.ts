@@ -1,0 +1,26 @@
+import { expect, it } from "vitest";
+import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
+
+it("a rollback with data stops nothing if a machine cannot get an image", async () => {
+  const world = await startCheckpointWorld();
+  await world.up(shop(1));
+  await world.deploy({ action: "up", services: shop(2), checkpoint: true });
+  const desired = () => [...world.view.desired].map(([name, { value }]) => [name, value.state]);
+  const before = desired();
+
+  let asked: unknown;
+  world.effects.prepareUpdate = (runs, { cause }) => {
+    asked ??= { cause, desired: desired(), units: runs.map(({ unit }) => unit) };
+    const { unit } = runs[0];
+    return { type: "refused", unit, cause: "image", reason: `${unit} cannot pull` };
+  };
+  const { phase, failure } = await world.deploy({ action: "rollback", data: true });
+
+  expect(asked).toEqual({
+    cause: "restore",
+    desired: before,
+    units: expect.arrayContaining(["shop-web@1.service"]),
+  });
+  expect([phase, failure.message]).toEqual(["failed", expect.stringContaining("cannot pull")]);
+  expect(desired()).toEqual(before);
+});
