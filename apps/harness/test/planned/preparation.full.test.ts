@@ -62,6 +62,7 @@ describe.skipIf(!canRunImages)("a container on a worker", { timeout: 600_000 }, 
       ["AddDevice=/dev/no-such-device", "cannot add the device /dev/no-such-device"],
       ["Secret=binary,type=env,target=TOKEN", "cannot put secret binary into $TOKEN"],
       ["[X-Flotilla]\nMemory=9000G", "has no machine"],
+      ["User=absent", "user absent is not known in the container"],
     ]) {
       const refused = { phase: "reverted", reason: expect.stringContaining(reason) };
       expect(await update(lines)).toMatchObject(refused);

@@ -6,6 +6,7 @@ import {
   derivedReadiness,
   REPEATED_CRASHES,
   SET_UP_FAILED,
+  unmeasuredPeriodOf,
 } from "@flotilla/client/internal/status";
 import type { FailureCause, Readiness } from "./kinds/unit-state.js";
 import type { StateRecord } from "./records.js";
@@ -46,8 +47,7 @@ export function isRestarting(state: StateRecord | undefined): boolean {
 
 /** Tells whether a unit has exited and is restarted, and its machine has not found it stable since. */
 export function isRecovering(state: StateRecord | undefined): boolean {
-  if (isRestarting(state) || failureCauseOf(state) === "crash-loop") return true;
-  return state?.recovery !== undefined;
+  return isRestarting(state) || state?.recovery !== undefined;
 }
 
 /** Tells whether a unit's machine has seen it crash repeatedly, and it has not recovered since. */
@@ -67,7 +67,7 @@ export function isTimedByMachine(state: StateRecord | undefined): boolean {
  * the unit's machine does not measure that. `isKnown` says that the unit has been running for a while.
  */
 export function unmeasuredMsOf(state: StateRecord, isKnown: boolean): number {
-  if (isTimedByMachine(state)) return 0;
-  if (state.restarts > 0) return RECOVERED_MS;
-  return isKnown || state.health === "healthy" ? 0 : STABLE_MS;
+  const period = isTimedByMachine(state) ? undefined : unmeasuredPeriodOf(state);
+  if (period === "recovery") return RECOVERED_MS;
+  return period === "start" && !isKnown ? STABLE_MS : 0;
 }

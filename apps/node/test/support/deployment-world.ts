@@ -196,7 +196,13 @@ export async function startWorld() {
     if (kind === "fail" || isBroken) return { ...base, ...down, active: "failed", ended: launch };
     if (kind === "crash" || kind === "typo") {
       const restarts = ageMs / TICK_MS;
-      const paused = { active: "activating", sub: "auto-restart", restarts, startedAt: clock.ms };
+      const paused = {
+        active: "activating",
+        sub: "auto-restart",
+        restarts,
+        startedAt: clock.ms,
+        recovery: restarts >= 4 ? "repeated" : "begun",
+      };
       const cause = kind === "typo" ? "cannot-run" : ageMs >= 45_000 && "crash-loop";
       const verdict = cause
         ? { readiness: "failed", problem: { cause } }

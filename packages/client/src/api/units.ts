@@ -116,10 +116,7 @@ export interface UnitDetail extends UnitInfo {
  */
 export type Readiness = "starting" | "serving" | "stable" | "completed" | "failed" | "stopped";
 
-/**
- * Why a unit's readiness is `failed`. With `missing-unit`, its machine lacks a unit that it requires.
- * With `cannot-unload`, its machine cannot remove it, so neither its next file nor another machine can run it.
- */
+/** Why a unit's readiness is `failed`. */
 export type FailureCause =
   | "failed"
   | "unhealthy"

@@ -16,5 +16,6 @@ export {
   derivedReadiness,
   REPEATED_CRASHES,
   SET_UP_FAILED,
+  unmeasuredPeriodOf,
 } from "./released-verdict.js";
 export { judgeServices, type ServiceVerdict } from "./service-verdict.js";

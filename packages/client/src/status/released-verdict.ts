@@ -61,3 +61,9 @@ export function derivedCause(state: ReleasedState): FailureCause | undefined {
 export function derivedKeepsCrashing({ sub, restarts }: ReleasedState): boolean {
   return sub === "auto-restart" && restarts >= REPEATED_CRASHES;
 }
+
+/** Returns what a unit without a verdict has yet to outlast, because its machine has not timed it. */
+export function unmeasuredPeriodOf(state: ReleasedState): "recovery" | "start" | undefined {
+  if (state.restarts > 0) return "recovery";
+  return state.health === "healthy" ? undefined : "start";
+}

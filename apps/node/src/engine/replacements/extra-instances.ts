@@ -83,7 +83,18 @@ export class ExtraInstances {
 
     // Release first: an instance that still waited after the removal would get another extra one.
     const releases = waiting.map((replacement) => this.#release(replacement));
-    return step === "remove" ? [...releases, this.#remove(template, mark!)] : releases;
+    if (step === "release") return releases;
+    return [...releases, ...this.#dropNeed(template, mark!), this.#remove(template, mark!)];
+  }
+
+  /** Makes a rollout ask again if a user has destroyed its extra instance, or made it an ordinary one. */
+  #dropNeed(template: string, mark: ExtraMark): GuardedWrite[] {
+    const { keys, view } = this.#options;
+    const rollout = view.rollouts.get(template);
+    if (rollout?.value.extraHash === undefined || markedInstance(mark, view)) return [];
+    const { extraHash: _extraHash, ...rest } = rollout.value;
+    const put = putOp(keys.rollout(template), encodeRecord("rollout", rest));
+    return [{ compare: [unchanged(keys.rollout(template), rollout.modRevision)], success: [put] }];
   }
 
   /** Returns the file of an instance, or of its pod, if an extra instance is to start with it. */

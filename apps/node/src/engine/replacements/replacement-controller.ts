@@ -42,8 +42,8 @@ const ANSWER_MS = 5_000;
 const MOVE_KEPT_MS = 5_000;
 /** How long the machines that have refused a move are avoided, before they are asked again. */
 const REFUSAL_KEPT_MS = 30_000;
-/** The interval of passes while the leader fetches for a machine, and while it times anything else. */
-const POLL_MS = { fetch: 100, other: 250 };
+/** The interval of passes while the leader fetches for a machine, and while it times a switch. */
+const POLL_MS = { fetch: 100, switch: 250 };
 
 /**
  * Takes every replacement through its phases: it stores the operations' requests, bounds the wait for
@@ -51,23 +51,26 @@ const POLL_MS = { fetch: 100, other: 250 };
  */
 export class ReplacementController implements Controller {
   readonly #options: ReplacementControllerOptions;
-  readonly #stopwatch: Stopwatch;
+  /** Clients wait for switches, so those are polled. The engine's own interval is enough for preparations. */
+  readonly #switches: Stopwatch;
+  readonly #preparations: Stopwatch;
   readonly #fetches: ImageFetches;
   readonly #extras: ExtraInstances;
-  #leadership: number | undefined;
 
   constructor(options: ReplacementControllerOptions) {
     this.#options = options;
-    this.#stopwatch = new Stopwatch(options.now ?? (() => performance.now()));
+    const { now = () => performance.now() } = options;
+    this.#switches = new Stopwatch(now);
+    this.#preparations = new Stopwatch(now);
     this.#fetches = new ImageFetches(options.fetchImages);
-    this.#extras = new ExtraInstances(options, this.#stopwatch);
+    this.#extras = new ExtraInstances(options, this.#switches);
   }
 
   async run(leadership: number): Promise<number | undefined> {
     const { view, successors } = this.#options;
-    if (leadership !== this.#leadership) this.#stopwatch.lap();
-    this.#leadership = leadership;
-    this.#stopwatch.lap();
+    for (const stopwatch of [this.#switches, this.#preparations]) {
+      stopwatch.beginPass(leadership);
+    }
 
     const requests = successors.takeRequests();
     const writes = new Map<string, GuardedWrite>();
@@ -86,7 +89,7 @@ export class ReplacementController implements Controller {
     await this.#write([...writes.values()], leadership);
     await this.#write(this.#extras.writes(), leadership);
     if (this.#fetches.isBusy) return POLL_MS.fetch;
-    return this.#stopwatch.isRunning ? POLL_MS.other : undefined;
+    return this.#switches.isRunning ? POLL_MS.switch : undefined;
   }
 
   /** Stores a request, unless another manager is waiting for a more urgent replacement of the run. */
@@ -108,7 +111,7 @@ export class ReplacementController implements Controller {
       return this.#hasSwitched(replacement) ? deletion : undefined;
     }
 
-    const isOverdue = this.#stopwatch.see(`${name} ${revision}`) > next.limitMs + ANSWER_MS;
+    const isOverdue = this.#preparations.see(`${name} ${revision}`) > next.limitMs + ANSWER_MS;
     const isInUse = isAsked || (!isOverdue && this.#isInUse(replacement, next));
     if (!isInUse && this.#hasExpired(replacement, next)) return deletion;
 
@@ -140,7 +143,7 @@ export class ReplacementController implements Controller {
   /** Times a preparation that is no longer needed, and tells whether to delete it. */
   #hasExpired(replacement: Replacement, next: Successor): boolean {
     const { name, revision } = replacement;
-    const unusedMs = this.#stopwatch.see(`${name} ${revision} unused`);
+    const unusedMs = this.#preparations.see(`${name} ${revision} unused`);
     return unusedMs >= keptMs(replacement, next, this.#options.view);
   }
 
@@ -159,9 +162,9 @@ export class ReplacementController implements Controller {
 
     const isOldRun = view.states.get(unit)?.get(machine)?.value.startedAt === record.startedAt;
     const serves = isOldRun && servingMachinesOf(unit, this.#options).includes(machine);
-    const stays = serves && !record.awaitsExtra;
     const condition = successorOf(view, replacement);
-    const forMs = this.#stopwatch.see(`${name} ${revision} ${condition} ${stays}`);
+    const stays = serves && condition === "starting" && !record.awaitsExtra;
+    const forMs = this.#switches.see(`${name} ${revision} ${condition} ${stays}`);
     if (!isOver({ condition, forMs }, stays)) return false;
 
     log.info({ unit, cause: record.cause, successor: condition }, "replacement ended");

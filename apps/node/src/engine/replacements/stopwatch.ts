@@ -4,6 +4,7 @@ export class Stopwatch {
   /** When each condition of this pass, and of the last one, was first seen. */
   #seen = new Map<string, number>();
   #seenBefore = new Map<string, number>();
+  #leadership: number | undefined;
 
   /** `now` is a monotonic clock in milliseconds. */
   constructor(now: () => number) {
@@ -15,9 +16,10 @@ export class Stopwatch {
     return this.#seen.size > 0;
   }
 
-  /** Begins a pass. */
-  lap(): void {
-    this.#seenBefore = this.#seen;
+  /** Begins a pass. In another term, all conditions begin again. */
+  beginPass(leadership: number): void {
+    this.#seenBefore = leadership === this.#leadership ? this.#seen : new Map();
+    this.#leadership = leadership;
     this.#seen = new Map();
   }
 

@@ -110,7 +110,7 @@ describe("a move during a rollout", () => {
   it("shares the rollout's extra instance, which outlasts the rollout", async () => {
     const { view, rollOut, lead, serve, extras, record, phase } = await startBoth();
     await rollOut();
-    await lead(5);
+    await lead(2);
     expect([extras(), record().awaitsExtra]).toEqual([[EXTRA], true]);
 
     await serve(EXTRA);

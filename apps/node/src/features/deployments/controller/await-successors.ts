@@ -73,11 +73,12 @@ export function awaitNewUnits(
 /** Lists the units that steps launch with a file. A job that counts as completed does not run. */
 function launchedBy(steps: readonly Step[], files: StepRun["files"]): Omit<NextRun, "from">[] {
   return steps.flatMap((step) => {
-    if (step.type !== "put" || step.desired !== "launched" || step.completedAt) return [];
+    if (step.type !== "put" || step.desired !== "launched") return [];
     const definition = files[step.file ?? ""];
     if (definition === undefined) return [];
     const file = fileOf(definition);
-    return step.units.map((unit) => ({ unit, file, machine: step.machines?.[unit] }));
+    const running = step.units.filter((unit) => step.runs?.[unit]?.outcome === undefined);
+    return running.map((unit) => ({ unit, file, machine: step.machines?.[unit] }));
   });
 }
 

@@ -1,7 +1,7 @@
 // A container can pass its wait, and then be restarted or lose its machine while the deployment
 // waits for others. It may well recover, so the deployment waits for it again.
 import { isOneOf } from "@flotilla/internal";
-import { isRecovering } from "../../../state/readiness.js";
+import { isRecovering, keepsCrashing } from "../../../state/readiness.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectReader } from "../plan/project-reader.js";
 import type { TaskRecord } from "../records.js";
@@ -27,5 +27,5 @@ export function findLateRestarts(
 }
 
 function mustStartAgain({ status, state }: Container): boolean {
-  return isOneOf(status, ["unplaced", "pending"]) || isRecovering(state);
+  return isOneOf(status, ["unplaced", "pending"]) || isRecovering(state) || keepsCrashing(state);
 }

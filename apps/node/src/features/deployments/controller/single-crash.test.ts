@@ -4,7 +4,7 @@ import { VerdictController } from "./verdicts.js";
 
 const UNIT = "shop-web@1.service";
 const PAUSED = { readiness: "starting", sub: "auto-restart" };
-const RESTARTED = { readiness: "serving", restarts: 1 };
+const RESTARTED = { readiness: "serving", restarts: 1, recovery: "begun" };
 const RECOVERED = { readiness: "stable", restarts: 1 };
 const LOOPING = { readiness: "serving", restarts: 2, crashes: { count: 2, settleMs: 40_000 } };
 

@@ -44,7 +44,7 @@ describe("a version that fails after its deployment", () => {
     ["a power cut", { ...failure("failed"), run: { launch: "", exit: INTERRUPTED } }, 2],
     ["failed health checks", failure("unhealthy"), 1],
     ["two crashes", { readiness: "serving", crashes: { count: 2, settleMs: 20_000 } }, 1],
-    ["one crash", { readiness: "serving", restarts: 1 }, 2],
+    ["one crash", { readiness: "serving", restarts: 1, recovery: "begun" }, 2],
     ["a machine that cannot prepare it", failure("unprepared"), 2],
     ["the previous file's crash loop", { ...failure("crash-loop"), hash: "earlier" }, 2],
   ])("with %s", async (_, state, revision) => {

@@ -1,5 +1,5 @@
 import { isOneOf } from "@flotilla/internal";
-import { failureCauseOf, isRestarting, readinessOf } from "../../../state/readiness.js";
+import { failureCauseOf, isRecovering, readinessOf } from "../../../state/readiness.js";
 import { isActive } from "../../../state/rollouts/rollout-history.js";
 import { recentCrashesOf } from "../../../state/runs/recent-crashes.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -29,7 +29,7 @@ export function readinessOfVersion(
       role === "container" && desired === "launched" && updated.some((unit) => unit.name === pod),
   );
   if (launched.some((unit) => hasFailed(unit, view))) return "failed";
-  if (launched.some((unit) => !awaited.has(unit.name) && isRecovering(unit))) return "crashed";
+  if (launched.some((unit) => !awaited.has(unit.name) && hasCrashed(unit))) return "crashed";
 
   const rollout = view.rollouts.get(group.name)?.value;
   const isRollingOut = updated.length < instances.length || (rollout && isActive(rollout));
@@ -53,16 +53,13 @@ function hasFailed(unit: ProjectUnit, view: ClusterView): boolean {
     if (state === undefined || readinessOf(state) === "stable") return false;
     // The loss of its machine says nothing about the program.
     if (state.run?.exit?.interrupted) return false;
-    const hasCrashed = recentCrashesOf(view, unit.name, state) !== undefined;
-    return hasCrashed || isOneOf(failureCauseOf(state), PROGRAM_FAILURES);
+    const hasCrashes = recentCrashesOf(view, unit.name, state) !== undefined;
+    return hasCrashes || isOneOf(failureCauseOf(state), PROGRAM_FAILURES);
   });
 }
 
-function isRecovering(unit: ProjectUnit): boolean {
-  return upToDateContainers(unit).some(({ state }) => {
-    const hasExited = isRestarting(state) || (state?.restarts ?? 0) > 0;
-    return hasExited && isOneOf(readinessOf(state), ["starting", "serving"]);
-  });
+function hasCrashed(unit: ProjectUnit): boolean {
+  return upToDateContainers(unit).some(({ state }) => isRecovering(state));
 }
 
 function isStable(unit: ProjectUnit): boolean {
