@@ -36,7 +36,7 @@ export async function planUndo(
   if (release === undefined) return nothingUndone("no earlier deployment has succeeded");
 
   const deployed = deployedGroups(project, options);
-  const declared = known.find(({ revision }) => revision === failed)?.spec?.services ?? [];
+  const declared = (await revisions.get(project, failed))?.spec?.services ?? [];
   const kept = keptServices({ release, deployed, declared, forced: forcedUnits(program) }, options);
   // Its data has passed to a service of another name, which the rollback would remove.
   const replaced = kept.find(({ service }) => !declared.some((one) => one.service === service));
