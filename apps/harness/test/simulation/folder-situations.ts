@@ -13,7 +13,7 @@ const server = (rank: number, fields = {}): FolderUnit => ({
   ...fields,
 });
 const write = (folder: Folder): Step => ({ type: "write-folder", folder });
-const command = (line: string, succeeds: boolean): Step => ({
+const command = (line: string, succeeds?: boolean): Step => ({
   type: "command",
   directory: FOLDER_NAME,
   line,
@@ -46,6 +46,22 @@ export const FOLDER_SITUATIONS: Record<string, Scenario> = {
       { type: "reboot", machine: "all", seconds: 2 },
       { type: "wait", seconds: 20 },
       ...[0, 1, 2].map((n): Step => ({ type: "reboot", machine: `@machine:${n}`, seconds: 90 })),
+      command("deploy ./", true),
+    ],
+  },
+  "a group whose required job has failed is rebooted, and fails over": {
+    seed: 1,
+    machines: 3,
+    isLocal: false,
+    projects: {},
+    steps: [
+      write({ ...WITH_MIGRATION, migrate: { ...WITH_MIGRATION.migrate, crashes: true } }),
+      command("list-units", true),
+      command("start ./"),
+      { type: "reboot", machine: "all", seconds: 2 },
+      { type: "wait", seconds: 20 },
+      ...[0, 1, 2].map((n): Step => ({ type: "reboot", machine: `@machine:${n}`, seconds: 90 })),
+      write(WITH_MIGRATION),
       command("deploy ./", true),
     ],
   },

@@ -22,6 +22,14 @@ function hasServer(folder: Folder, server: string): boolean {
   );
 }
 
+/** Returns the jobs that fail and have no timer. They are the part of a failed deployment that is known. */
+function failingJobsOf(folder: Folder = {}): Folder {
+  const units = Object.entries(folder);
+  return Object.fromEntries(
+    units.filter(([, { kind, crashes, timer }]) => kind === "job" && crashes && !timer),
+  );
+}
+
 /** Returns the time of a timer's latest elapse that any daemon has seen. */
 function lastElapseOf({ cluster }: World, timer: string): number {
   const times = cluster.machines.map(({ node }) => node?.view.timers.get(timer)?.value.elapsedAt);
@@ -122,7 +130,8 @@ export function watchFolders(world: World): void {
   /** The last elapse of each timer that has had its run since the last command. */
   const servedElapses = new Map<string, number | undefined>();
   world.rebootChecks.push(async () => {
-    rebooted = hasFailed || world.isDeploying ? undefined : lastGood;
+    const deployed = hasFailed ? failingJobsOf(world.folder) : lastGood;
+    rebooted = world.isDeploying ? undefined : deployed;
     return undefined;
   });
   world.on("begin", () => {

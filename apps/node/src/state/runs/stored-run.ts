@@ -17,10 +17,7 @@ export interface StoredRun {
 /** Returns a unit's latest run, or undefined if it was never launched. */
 export function decodeRun(stored: StoredRun): Run | undefined {
   const desired: DesiredRecord | undefined = stored.desired;
-  // Records of the first release name no runs.
-  if (desired === undefined || (desired.run === undefined && desired.state !== "launched")) {
-    return undefined;
-  }
+  if (desired === undefined || !hasRun(desired, stored.finished)) return undefined;
 
   const request = decodeRequest(desired);
   const run = { ...request, ...decodeProgress(desired, request) };
@@ -127,6 +124,13 @@ export function startOf(
 ): Pick<Run, "machine" | "startedAt"> {
   const { machine, startedAt } = record ?? {};
   return { ...(machine && { machine }), ...(startedAt && { startedAt }) };
+}
+
+/** Records of the first release name no runs. Only their state or a result shows that they have one. */
+function hasRun(desired: DesiredRecord, finished: StoredRun["finished"]): boolean {
+  if (desired.run !== undefined || desired.state === "launched") return true;
+  const launches = [desired.lastRun?.launch, desired.exited, finished?.launch];
+  return launches.some((launch) => hashIn(launch, "") !== undefined);
 }
 
 /** A manager of 0.7.0 leaves the fields of an earlier run in place, so each one names its run. */
