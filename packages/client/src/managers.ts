@@ -5,10 +5,10 @@ import type { MachineInfo } from "./api/machines.js";
 const OF_MANAGERS = "deployments";
 
 /** Returns the first of the listed managers that lacks a capability. */
-export function managerWithout(
-  machines: readonly MachineInfo[],
+export function managerWithout<Machine extends Pick<MachineInfo, "capabilities">>(
+  machines: readonly Machine[],
   capability: Capability,
-): MachineInfo | undefined {
+): Machine | undefined {
   return machines.find(
     (machine) => machine.capabilities?.includes(OF_MANAGERS) && !hasCapability(machine, capability),
   );

@@ -7,6 +7,8 @@ import { runPipeline } from "./pipeline/run-pipeline.js";
 
 /** Options of {@link deployFolder} and {@link planFolder}. */
 export interface FolderOptions extends FolderChoices, ObserveOptions, ConsentOptions {
+  /** The variables for `git`, which reads the commit of the folder. Default: none. */
+  readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
   /** Resolves as soon as the cluster has the deployment (`--no-block`). */
   readonly detach?: boolean | undefined;
 }

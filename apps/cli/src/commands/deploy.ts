@@ -68,7 +68,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     )
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
     .option("--atomic", "if any unit of a folder fails, roll all back, as far as their data allows")
-    .option("-m, --message <text>", "describe a folder's revision in compose history")
+    .option("--message <text>", "describe a folder's revision in compose history")
     .option("--checkpoint", "keep a folder's data first, for compose rollback --data")
     .option("--no-checkpoint", "take no checkpoint of a folder's data, even before a new image")
     .addOption(formatOption())

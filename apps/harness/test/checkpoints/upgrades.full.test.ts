@@ -105,7 +105,7 @@ describe.runIf(canRunStandby && hasServers)(
       await expect(query("SELECT title FROM posts")).rejects.toThrow(/does not exist/);
       const history = await project.ok("flotilla compose history");
       expect(history).toMatch(/^1\s.*\sup\s+[\d.]+M at /m);
-      expect(history).toMatch(/^2\s.*\sup \(failed\)/m);
+      expect(history).toMatch(/^2\s.*\sup \(failed\b/m);
       console.log(history, (await cluster.api.projects.revisions(name))[0].checkpoint);
 
       const unconfirmed = await project.run("flotilla compose rollback --data");

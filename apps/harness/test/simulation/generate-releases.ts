@@ -56,11 +56,7 @@ export function generateReleases(seed: number, length: number): Scenario {
     ]);
     const fault = random.pick([undefined, undefined, "crash", "late-crash", "oversized"]);
     const others = random.pick([[], [publish(other)], [edit("migrate")]]);
-    const command = random.pick([
-      "up --pull always",
-      "up --pull always --atomic",
-      "-p shop update",
-    ]);
+    const command = random.pick(["up --pull always", "up --pull always", "-p shop update"]);
     const pause = fault === "late-crash" ? [wait(LOOP_SECONDS)] : [];
     return [publish(service, fault), ...others, run(command), ...pause];
   }

@@ -100,6 +100,17 @@ export const SITUATIONS: Record<string, Scenario> = {
       succeed(`compose ${verb}`),
     ]),
   ),
+  "an atomic up is undone, and a rollback then keeps the last release": situation(
+    { web: server(), worker: server() },
+    [
+      edit("web", { setting: 2 }),
+      succeed("compose up"),
+      edit("web", { setting: 3 }),
+      edit("worker", { setting: 3, fault: "crash" }),
+      fail("compose up --atomic"),
+      succeed("compose rollback"),
+    ],
+  ),
   "a rollback passes over a version that began to crash after its up": situation(
     { web: server({ image: "built", restart: "always" }) },
     [

@@ -63,6 +63,35 @@ it("plans again after it has waited for another deployment", async () => {
   expect(deployments.submit.mock.calls[0][2]).toEqual({ request: REQUEST, after: "0" });
 });
 
+it.each([
+  [["deployments", "releases"], { provenance: { commit: "1234567", message: "Fix it" } }],
+  [["deployments"], {}],
+])("sends the commit and the message to managers with %j", async (capabilities, expected) => {
+  const { context, deployments } = recording();
+  context.api.machines = async () => [{ name: "m1", capabilities }];
+  const release = { directory: "/", checkout: { commit: "1234567" }, message: "Fix it" };
+  await runPipeline(
+    context,
+    sourceOf(async () => ({ request: REQUEST, release })),
+    "submit",
+  );
+  expect(deployments.submit.mock.calls[0][2].request).toEqual({ ...REQUEST, ...expected });
+});
+
+it("rejects after the rollback of an atomic deployment has ended", async () => {
+  const { context, deployments } = recording();
+  const common = { warnings: [], services: [] };
+  const failure = { message: "worker keeps exiting" };
+  const failed = { ...common, phase: "failed", failure, undo: { deployment: "1-undo" } };
+  deployments.follow = (_project, id) => [id === "1" ? failed : { ...common, id, phase: "done" }];
+  const source = sourceOf(async () => ({ request: REQUEST }));
+  await expect(runPipeline(context, source, "follow")).rejects.toMatchObject({
+    ...failure,
+    code: "deployment-failed",
+    rollback: { id: "1-undo", phase: "done" },
+  });
+});
+
 const LOSS = {
   name: "abandoned-data:db",
   code: "abandoned-data",

@@ -13,7 +13,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--wait-timeout <seconds>", "time limit for a replica to become healthy")
     .option("--dry-run", "print the plan and change nothing")
     .option("--atomic", "if any service fails, roll all back, as far as their data allows")
-    .option("-m, --message <text>", "describe the revision in compose history")
+    .option("--message <text>", "describe the revision in compose history")
     .option("--checkpoint", "keep the project's data as it is before this deployment")
     .option("--no-checkpoint", "take no checkpoint, even before a new image")
     .option(

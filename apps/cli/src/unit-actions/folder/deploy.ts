@@ -58,7 +58,8 @@ async function submitFolder(context: Context, choices: FolderChoices): Promise<S
         if (event.type === "submitted") changes = event.plan;
       },
     },
-    (printing) => deploy(context.api, { ...choices, ...printing, detach: true }),
+    (printing) =>
+      deploy(context.api, { ...choices, ...printing, environment: process.env, detach: true }),
   );
   return { ...result, changes };
 }

@@ -177,7 +177,9 @@ export function watchDeployments(world: World): void {
       }
       // A profile may start a service that the release has left stopped.
       const hasFailed = !command.succeeded && !command.wasInterrupted && !command.has("--profile");
-      if (hasFailed && isPlainUp(command) && command.operands.length === 0)
+      // An `up` that offers `--accept` may have succeeded, and left work undone.
+      const isCertain = command.operands.length === 0 && !command.output.includes("--accept");
+      if (hasFailed && isPlainUp(command) && isCertain)
         await rollbacks.noteFailure(command, before);
       if (!command.succeeded || !isPlainUp(command) || !rivals.every(isPlainUp) || !isUndisturbed)
         continue;

@@ -1,5 +1,5 @@
 import type { UpRequest } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
+import { managerWithout } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 
@@ -16,9 +16,7 @@ export function checkAtomic(
   }
 
   const machines = [...view.machines.values()].map(({ value }) => value);
-  const outdated = machines.find(
-    (one) => hasCapability(one, "manager") && !hasCapability(one, "releases"),
-  );
+  const outdated = managerWithout(machines, "releases");
   if (outdated === undefined) return;
   const message = `cannot deploy atomically: the manager ${outdated.name} runs an earlier release`;
   throw new NodeError("update-conflict", message, {

@@ -134,7 +134,7 @@ function withLateFailures(
 
 /** Returns the deployed versions that are stable, and those that a success has asked for. */
 function evidenceOf(
-  { project, record: { action, keepsVersions } }: StoredDeployment,
+  { project, record: { action, keepsVersions, isUnattended } }: StoredDeployment,
   program: Program,
   tasks: readonly TaskRecord[],
   options: DeploymentControllerOptions,
@@ -146,6 +146,8 @@ function evidenceOf(
 
   if (tasks.some(({ failure }) => failure)) return { stable, released: [] };
   if (action !== "up" && action !== "rollback") return { stable, released: [] };
+  // The undoing of an automatic update adopts the images that it keeps.
+  if (action === "rollback" && isUnattended) return { stable, released: groups };
   const asked = servicesOfTasks(keepsVersions ? tasks.filter(deploysNewVersion) : tasks);
   return { stable, released: groups.filter(({ service }) => asked.includes(service)) };
 }

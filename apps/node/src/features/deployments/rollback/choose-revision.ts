@@ -74,8 +74,9 @@ function hasFailed({ revisions, lastChange }: History): boolean {
   // A restored cluster has revisions without their deployments.
   if (lastChange === undefined) return revisions.at(-1)?.outcome !== undefined;
   // A rollout that the deployment did not wait for may have failed its revision afterwards.
-  const own = revisions.find(({ revision }) => revision === lastChange.revision);
-  return lastChange.phase !== "done" || own?.outcome !== undefined;
+  const { phase, revision } = lastChange;
+  const isRelease = releasesOf(revisions).some((release) => release.revision === revision);
+  return phase !== "done" || (revision !== undefined && !isRelease);
 }
 
 function releasesBeforeFailure({ revisions, lastChange }: History): StoredRevision[] {

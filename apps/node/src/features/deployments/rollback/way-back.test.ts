@@ -3,7 +3,7 @@ import { service, startWorld } from "../../../../test/support/deployment-world.j
 import { digestOf } from "../../../../test/support/image-state.js";
 import { deployedGroups } from "../../projects/index.js";
 import { expiredCheckpoints } from "../checkpoints/plan/policy.js";
-import { badImages, lastWorkedOf } from "./way-back.js";
+import { failedImages, lastWorkedOf } from "./way-back.js";
 
 const STAYS_FAILED = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: false, surge: false };
 
@@ -28,7 +28,7 @@ it.each([
 ])("needs no way back after %s", async (history, bad) => {
   const { revisions, groups } = await deployed(history);
   expect(lastWorkedOf(revisions, groups, [checkpointOf(1)])).toBeUndefined();
-  expect([...badImages(revisions)]).toEqual(bad.map(digestOf));
+  expect([...failedImages(revisions)]).toEqual(bad.map(digestOf));
 });
 
 it("returns to the last good release, or to the next checkpoint, and keeps that", async () => {

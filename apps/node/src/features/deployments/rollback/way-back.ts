@@ -11,16 +11,12 @@ import {
 
 type Saved = Pick<Checkpoint, "revision" | "at">;
 
-/** Returns the digests that a bad version has, and that the last good release does not. */
-export function badImages(
-  revisions: readonly StoredRevision[],
-  among?: readonly UnitGroup[],
-): Set<string> {
-  const groups = revisions.flatMap(({ groups, bad = [] }) =>
-    groups.filter(({ service }) => bad.includes(service)),
+/** Returns the digests that only failed versions have. One that has worked in a failed deployment is not to blame. */
+export function failedImages(revisions: readonly StoredRevision[]): Set<string> {
+  const groups = revisions.flatMap((revision) =>
+    badGroups(revision).filter(({ service }) => revision.unconfirmed?.includes(service)),
   );
-  const digests = digestsOf(among ? unchangedGroups(groups, among) : groups);
-  return digests.difference(digestsOf(lastGoodRelease(revisions)?.groups ?? []));
+  return digestsOf(groups).difference(digestsOf(lastGoodRelease(revisions)?.groups ?? []));
 }
 
 /** Returns the way back if a deployment since the last good release has failed, and left a bad image deployed. */
@@ -32,7 +28,8 @@ export function lastWorkedOf(
   const release = lastGoodRelease(revisions);
   if (release === undefined) return undefined;
   const hasFailed = revisions.some((one) => one.revision > release.revision && one.outcome);
-  if (!hasFailed || badImages(revisions, deployed).size === 0) return undefined;
+  const bad = unchangedGroups(revisions.flatMap(badGroups), deployed);
+  if (!hasFailed || digestsOf(bad).isSubsetOf(digestsOf(release.groups))) return undefined;
 
   const newest = revisions.at(-1)?.revision;
   const earlier = checkpoints.filter(({ revision }) => revision !== newest);
@@ -47,6 +44,10 @@ export function firstCheckpointFrom<Item extends Pick<Saved, "revision">>(
   oldestFirst: readonly Item[],
 ): Item | undefined {
   return oldestFirst.find(({ revision }) => revision >= release.revision);
+}
+
+function badGroups({ groups, bad = [] }: StoredRevision): UnitGroup[] {
+  return groups.filter(({ service }) => bad.includes(service));
 }
 
 function digestsOf(groups: readonly UnitGroup[]): Set<string> {

@@ -6,7 +6,7 @@ import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import type { ImageTags } from "../../images/index.js";
 import type { Projects } from "../../projects/index.js";
-import { badImages } from "../rollback/way-back.js";
+import { failedImages } from "../rollback/way-back.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
 import {
@@ -59,9 +59,9 @@ export async function checkImages(
   }
 
   if (checks.every(({ latest }) => latest === undefined)) return checks;
-  const bad = badImages(await options.revisions.known(project));
+  const failed = failedImages(await options.revisions.known(project));
   return checks.map((check) =>
-    check.latest && bad.has(check.latest) ? { ...check, hasFailed: true } : check,
+    check.latest && failed.has(check.latest) ? { ...check, hasFailed: true } : check,
   );
 }
 
