@@ -36,7 +36,7 @@ export { findSection } from "./keys/sections.js";
 export { unitDropIns } from "./load/drop-ins.js";
 export { BUILTIN_TARGETS } from "./names/builtin-targets.js";
 export { UNIT_NAME_LENGTH_MAX } from "./names/unit-name.js";
-export { podContainerFiles, withoutPodContainers, withPodContainers } from "./pod/bundle.js";
+export { podContainerFiles, withPodContainers } from "./pod/bundle.js";
 export { isPodOwnedKey } from "./pod/owned-keys.js";
 export { attachmentOf } from "./pod/read.js";
 export { isQuadletName, QUADLET_TYPES } from "./quadlet/load.js";

@@ -13,6 +13,7 @@ import { ProjectReader } from "../../src/features/deployments/plan/project-reade
 import { DeploymentLog } from "../../src/features/deployments/queue/deployment-log.js";
 import { revertGate } from "../../src/features/deployments/reverts/revert-gate.js";
 import { Sweep } from "../../src/features/deployments/sweep/sweep.js";
+import { PodController } from "../../src/features/pods/controller.js";
 import { withPodMembers } from "../../src/features/pods/member-writes.js";
 import { Confinement } from "../../src/features/projects/confinement/index.js";
 import { Ownership } from "../../src/features/projects/ownership.js";
@@ -144,6 +145,7 @@ export async function startWorld() {
     await view.reaches(leadership);
     controllers = [
       new RolloutController({ ...parts, gates: [revertGate(parts)] }),
+      new PodController(parts),
       new RestartController({ ...parts, successors, restart }),
       ...more.controllers(),
       new DeclarationController(parts),

@@ -82,11 +82,6 @@ export function recreateMarkOf(content: string): string | undefined {
   return RECREATE_MARK.exec(content)?.[1];
 }
 
-/** Tells whether a file has the comment of {@link withRecreateMark}. */
-export function hasRecreateMark(content: string): boolean {
-  return RECREATE_MARK.test(content);
-}
-
 /** Removes the comment of {@link withRecreateMark}. */
 export function withoutRecreateMark(content: string): string {
   return content.replace(RECREATE_MARK, "");

@@ -52,22 +52,6 @@ export function podContainerFiles({ text, nodes }: UnitFile): PodContainerFile[]
   });
 }
 
-/**
- * Returns the text of a bundled file up to its first container: the pod's own file.
- *
- * @example
- * ```ts
- * const containers = [{ file: "web.container", content: "[Container]\nImage=nginx\n" }];
- * withoutPodContainers(parseUnitFile(withPodContainers("[Pod]\n", containers))); // "[Pod]\n\n"
- * ```
- */
-export function withoutPodContainers({ text, nodes }: UnitFile): string {
-  const firstContainer = nodes
-    .filter(isSection)
-    .find(({ name }) => name.startsWith(CONTAINER_FILE_PREFIX));
-  return text.slice(0, firstContainer?.start);
-}
-
 const isSection = (node: UnitFile["nodes"][number]): node is SectionNode => node.kind === "section";
 
 function renameSections(source: string, rename: (name: string) => string): string {

@@ -40,6 +40,7 @@ const EXCEPTIONS = {
   "node/src/state/units/unit-models.ts": "turns a file into fields",
   "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
   "node/src/features/deployments/copies/setting-rules.ts": "has a copy's rule for each setting",
+  "node/src/features/deployments/derived/one-off.ts": "lists the settings that a one-off drops",
   "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",
   "node/src/features/projects/revisions/changes.ts": "shows the lines that differ",
 };
