@@ -85,6 +85,7 @@ export async function startWorld() {
   const contributed = {
     checkpoints: [],
     restoreChecks: [],
+    deploymentSources: [(project) => parts.deployments.list(project)],
   };
   const missingPaths = new Set();
   const parts = {

@@ -18,6 +18,7 @@ import {
   type Projects,
   projectsFeature,
   RESTORE_CHECKS,
+  REVISION_DEPLOYMENTS,
 } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
 import { PROJECT_SCALING, scalingFeature } from "../scaling/index.js";
@@ -244,6 +245,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       IMAGE_VERSIONS.contribute((project, reference, digest) =>
         imageTags.storedVersionOf(reference, digest, project),
       ),
+      REVISION_DEPLOYMENTS.contribute((project) => deployments.list(project)),
       IMAGE_RESERVATIONS.contribute(reservationsOf(deployments, view)),
       RESERVED_ROUTES.contribute(() => reservedRoutes(view)),
       PROJECT_LEFTOVERS.contribute(copyGrants({ view, writer })),

@@ -12,7 +12,12 @@ import { PROJECT_KINDS } from "./records.js";
 import type { ProjectLeftovers } from "./removal.js";
 import { type ExternalNetworks, type NetworkCheck, resourceRoutes } from "./resource-routes.js";
 import type { VersionSource } from "./revisions/image-versions.js";
-import { type CheckpointSource, type RestoreCheck, RevisionLog } from "./revisions/revision-log.js";
+import {
+  type CheckpointSource,
+  type DeploymentSource,
+  type RestoreCheck,
+  RevisionLog,
+} from "./revisions/revision-log.js";
 import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
 import { sourceRoute } from "./sources/route.js";
@@ -59,6 +64,8 @@ export type { ExternalNetworks, Ownership, SourceStore };
 export const PROJECT_LEFTOVERS: ExtensionPoint<ProjectLeftovers> = new ExtensionPoint();
 /** The checkpoints of revisions. A revision is kept for as long as it has one. */
 export const REVISION_CHECKPOINTS: ExtensionPoint<CheckpointSource> = new ExtensionPoint();
+/** The deployments whose progress decides the results of revisions. */
+export const REVISION_DEPLOYMENTS: ExtensionPoint<DeploymentSource> = new ExtensionPoint();
 /** The checks that mark a checkpoint in a project's history as not restorable. */
 export const RESTORE_CHECKS: ExtensionPoint<RestoreCheck> = new ExtensionPoint();
 
@@ -106,6 +113,7 @@ async function openProjects(
     ownership,
     writer,
     checkpoints: contributed.to(REVISION_CHECKPOINTS),
+    deploymentSources: contributed.to(REVISION_DEPLOYMENTS),
     restoreChecks: contributed.to(RESTORE_CHECKS),
   });
   const sources = new SourceStore(context, secrets.sealer, revisions);

@@ -127,7 +127,9 @@ export function withUnrecordedUnits(
 
   const ending = announced && endingOf(number);
   const verdicts = withNewVersions(history.verdicts, deployed, ending?.outcome !== undefined);
-  return withAdded({ ...declared, verdicts }, withResult(revision, { at: origin.at, ...ending }));
+  const absentVolumes = revision.volumes.filter((name) => !history.hasVolume(name));
+  const result = { at: origin.at, ...ending, absentVolumes };
+  return withAdded({ ...declared, verdicts }, withResult(revision, result));
 }
 
 function originOf(announced: ReturnType<typeof oldFieldsOf>["deployment"]): Origin {

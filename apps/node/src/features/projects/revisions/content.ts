@@ -63,11 +63,12 @@ export function inEffect(revisions: readonly StoredRevision[]): StoredRevision[]
 /** Joins a revision with its result. */
 export function withResult(requested: Revision, result?: RevisionResult): StoredRevision {
   const { deployment: _deployment, statement: _statement, spec, ...revision } = requested;
-  const { at: _at, isVoid: _isVoid, deviation, ...ending } = result ?? {};
-  const joined = { ...revision, ...ending, requested, ...(result && { result }) };
+  const { at: _at, isVoid: _isVoid, absentVolumes = [], deviation, ...ending } = result ?? {};
+  const volumes = (deviation ?? requested).volumes.filter((name) => !absentVolumes.includes(name));
+  const joined = { ...revision, ...ending, volumes, requested, ...(result && { result }) };
   if (deviation === undefined) return { ...joined, ...(spec && { spec }) };
 
-  const { missing, groups: others, ...left } = deviation;
+  const { missing, groups: others, volumes: _volumes, ...left } = deviation;
   const replaced = new Set([...missing, ...others.map(({ name }) => name)]);
   const groups = [...requested.groups.filter(({ name }) => !replaced.has(name)), ...others];
   groups.sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -35,6 +35,7 @@ export interface History {
   readonly reverted: ReadonlySet<string>;
   /** The numbers of the revisions that have a checkpoint. */
   readonly checkpoints: ReadonlySet<number>;
+  readonly hasVolume: (name: string) => boolean;
 }
 
 /** An `up` or a rollback that has passed every check. */
@@ -150,6 +151,7 @@ export function withEnded(history: History, ending: Ending | undefined): History
     ...ending,
     ...(deviation && { deviation }),
     ...(isVoid && { isVoid }),
+    absentVolumes: (deviation ?? requested).volumes.filter((name) => !history.hasVolume(name)),
   };
   return {
     ...history,

@@ -1,8 +1,8 @@
 /** Reads a project's records, and brings them up to date in memory. */
+import type { DeploymentInfo } from "@flotilla/client";
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import type { Compare } from "@flotilla/kv";
-import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
 import { machinesOf } from "../declaration/machines.js";
 import { declarationIn, storedDeclaration } from "../declaration/read.js";
@@ -28,9 +28,20 @@ export interface HistoryReading {
   readonly compare: readonly Compare[];
 }
 
+/** The progress of one of a project's deployments. */
+export interface DeploymentProgress {
+  readonly id: string;
+  readonly record: Pick<DeploymentInfo, "phase" | "revision"> & {
+    /** Absent until it is accepted. */
+    readonly tasks?: readonly unknown[];
+  };
+}
+
 /** The facts about a project that other features have. */
 export interface HistoryFacts {
   readonly checkpoints: ReadonlySet<number>;
+  /** Oldest first. */
+  readonly progress: readonly DeploymentProgress[];
   /** A deployment that is about to end, although its record does not say so yet. */
   readonly ends?: { readonly id: string; readonly ending: Ending } | undefined;
 }
@@ -38,7 +49,7 @@ export interface HistoryFacts {
 /** Reads a project's history. One that does not exist has an empty one. */
 export async function readHistory(
   project: string,
-  { checkpoints, ends }: HistoryFacts,
+  { checkpoints, progress, ends }: HistoryFacts,
   source: StateSource & Pick<FeatureContext, "store" | "keys">,
 ): Promise<HistoryReading> {
   // Take everything from the view first. The store can only be ahead of it.
@@ -53,7 +64,7 @@ export async function readHistory(
   const compare = (["project", "declaration", "verdicts"] as const).map(
     (kind) => view.lookup(kind, project).unchanged,
   );
-  const deployments = deploymentsOf(project, view);
+  const deployments = deploymentsOf(progress);
   if (ends) deployments.endings.set(ends.id, ends.ending);
   const endingOf: EndingOf = (id) =>
     deployments.endings.has(id) ? deployments.endings.get(id) : { outcome: "cancelled" };
@@ -72,6 +83,7 @@ export async function readHistory(
     deployed,
     reverted: new Set(reverted),
     checkpoints,
+    hasVolume: (name) => view.records.volume.has(name),
   };
 
   const imported = withOldRecords(stored, declarationRecord, endingOf);
@@ -88,26 +100,19 @@ export async function readHistory(
 }
 
 /** Returns the ends of a project's deployments by their IDs, and their IDs by their revisions. */
-function deploymentsOf(
-  project: string,
-  view: ClusterView,
-): {
+function deploymentsOf(progress: readonly DeploymentProgress[]): {
   endings: Map<string, Ending | undefined>;
   byRevision: Map<number, string>;
   isDeploying: boolean;
 } {
   const endings = new Map<string, Ending | undefined>();
   const byRevision = new Map<number, string>();
-  const own = [...view.records.deployment]
-    .filter(([name]) => name.startsWith(`${project}/`))
-    .sort(([, a], [, b]) => a.createRevision - b.createRevision);
-  for (const [name, { value }] of own) {
-    const id = name.slice(project.length + 1);
+  for (const { id, record: value } of progress) {
     const { phase, revision } = value;
     const ending = phase === "failed" || phase === "cancelled" ? { outcome: phase } : {};
     endings.set(id, isActiveDeployment(value) ? undefined : ending);
     if (revision !== undefined) byRevision.set(revision, id);
   }
-  const isDeploying = own.some(([, { value }]) => value.tasks && isActiveDeployment(value));
+  const isDeploying = progress.some(({ record }) => record.tasks && isActiveDeployment(record));
   return { endings, byRevision, isDeploying };
 }

@@ -57,6 +57,8 @@ export interface RevisionResult extends Ending {
   readonly deviation?: Deviation;
   /** Its deployment has not succeeded, and has left no change. The project continues the revision before. */
   readonly isVoid?: boolean;
+  /** The named volumes that did not exist when it ended, so a rollback does not miss them. */
+  readonly absentVolumes?: readonly string[];
 }
 
 /**
@@ -111,5 +113,6 @@ export const ResultSchema: v.GenericSchema<unknown, RevisionResult> = fields({
   outcome: optional(v.picklist(["failed", "cancelled"])),
   withData: optional(v.boolean()),
   isVoid: optional(v.boolean()),
+  absentVolumes: optional(names),
   deviation: optional(fields({ ...content, missing: names })),
 });

@@ -20,7 +20,12 @@ import { withVerdicts } from "../verdicts/versions.js";
 import { inEffect } from "./content.js";
 import type { StateSource, UnitGroup } from "./deployed-state.js";
 import { type History, type RevisionRequest, withAccepted } from "./history.js";
-import { type HistoryFacts, type HistoryReading, readHistory } from "./read-history.js";
+import {
+  type DeploymentProgress,
+  type HistoryFacts,
+  type HistoryReading,
+  readHistory,
+} from "./read-history.js";
 import type { Ending, RevisionListing, StoredRevision } from "./records.js";
 import { lastFilesKey } from "./retention.js";
 import { deleteAllRevisions, deletePrefix, readRevisions } from "./revision-store.js";
@@ -29,6 +34,9 @@ import { historyWrite } from "./write-history.js";
 /** Returns the checkpoints of a project, by revision. */
 export type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
 
+/** Returns the deployments of a project, oldest first. */
+export type DeploymentSource = (project: string) => readonly DeploymentProgress[];
+
 /** Returns the reason if the checkpoint of a revision cannot be restored now. */
 export type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
 
@@ -36,6 +44,7 @@ export type RestoreCheck = (project: string, revision: number) => Promise<string
 export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
   readonly writer: ProjectWriter;
   readonly checkpoints?: readonly CheckpointSource[];
+  readonly deploymentSources?: readonly DeploymentSource[];
   readonly restoreChecks?: readonly RestoreCheck[];
 }
 
@@ -181,7 +190,9 @@ export class RevisionLog {
 
   #read(project: string, ends?: HistoryFacts["ends"]): Promise<HistoryReading> {
     const checkpoints = new Set(this.#checkpointsOf(project).keys());
-    return readHistory(project, { checkpoints, ends }, this.#options);
+    const { deploymentSources = [] } = this.#options;
+    const progress = deploymentSources.flatMap((source) => source(project));
+    return readHistory(project, { checkpoints, progress, ends }, this.#options);
   }
 
   #readToWrite(project: string, ends?: HistoryFacts["ends"]): Promise<HistoryReading> {
