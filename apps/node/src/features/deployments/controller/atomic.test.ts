@@ -1,3 +1,4 @@
+import { renderDefinition } from "@flotilla/units/internal";
 import { expect, it, vi } from "vitest";
 import { service, startWorld, TENANT } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
@@ -11,8 +12,8 @@ const broken = (version: number) => service("worker", { version, act: "fail" });
 function versions(world) {
   const containers = world.reader.units("shop").filter(({ role }) => role === "container");
   return containers
-    .map(({ service, content, desired }) => {
-      const version = /V=(\d+)/.exec(content)[1];
+    .map(({ service, definition, desired }) => {
+      const version = /V=(\d+)/.exec(renderDefinition(definition))[1];
       return `${service} ${version}${desired === "launched" ? "" : " stopped"}`;
     })
     .sort();

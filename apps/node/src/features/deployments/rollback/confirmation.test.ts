@@ -17,7 +17,9 @@ describe("rollback passes over a version that was never seen to work", () => {
     const hangs = db(2, { act: "migrate", lines: "Volume=shop_data:/data" });
     expect((await world.up([hangs], { until: "started", deadlineMs: 5_000 })).phase).toBe("done");
     await settle(world);
-    expect(await unconfirmed(world)).toEqual(["", "db", ""]);
+    const revisions = await world.revisions.list("shop");
+    expect(revisions.map(({ outcome }) => outcome)).toEqual([undefined, "failed"]);
+    expect(await target(world)).toBe(1);
     await world.up([db(3)]);
     await world.deploy({ action: "rollback" });
     expect(world.events).toContain("up db@1 v1");
