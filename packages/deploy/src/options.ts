@@ -57,6 +57,11 @@ export interface UpChoices extends ReleaseChoices {
   readonly forceRecreate?: boolean | undefined;
   /** If false, containers that exist are kept even if they differ (`--no-recreate`). */
   readonly recreate?: boolean | undefined;
+  /**
+   * The project keeps its stored files and its checkpoint policy, as when `compose run` creates a dependency.
+   * It is meant for named services, with `recreate: false`.
+   */
+  readonly keepsSettings?: boolean | undefined;
   /** Removes the deployed services that the files no longer define (`--remove-orphans`). */
   readonly removeOrphans?: boolean | undefined;
   /** If false, new and changed containers are left stopped (`--no-start`). */

@@ -19,12 +19,10 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
     remove: removeOrphans ? orphans.map(({ service }) => service) : [],
     inactive,
     ...(read.isPartial && { partial: true }),
-    declared: declaredServices(read),
-    source: read.source,
+    ...projectSettings(read, settings),
     paths: read.paths,
     until: goalOf(settings),
     awaited: [...(awaited ?? [])],
-    checkpointPolicy: read.data.conversion.checkpoints,
     ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
     ...releaseFields(settings),
     ...(settings.leaveOut && { leaveOut: settings.leaveOut }),
@@ -33,6 +31,19 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
     ...(settings.copy && { copy: settings.copy }),
     ...resourcesOf(project, services),
   };
+}
+
+/** Returns what the request states about the whole project. */
+function projectSettings(
+  read: ReadProject,
+  { keepsSettings }: UpSettings,
+): Pick<UpRequest, "declared" | "source" | "checkpointPolicy"> {
+  const declared = declaredServices(read);
+  if (keepsSettings) {
+    const names = read.services.map(({ service }) => service);
+    return { declared: declared.filter(({ service }) => names.includes(service)) };
+  }
+  return { declared, source: read.source, checkpointPolicy: read.data.conversion.checkpoints };
 }
 
 /** Returns the part of the request for one service, or for a pod with all of its members. */

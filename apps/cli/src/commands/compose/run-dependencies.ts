@@ -1,10 +1,12 @@
 // The services that a one-off container needs. A deployed one is at most started, and never changed.
 
+import type { UnitInfo } from "@flotilla/client";
 import { managerWithout } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import { dependencyOrder } from "@flotilla/compose/internal";
 import { deployedServices, type ImageOptions, isInOthersPod } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
+import { CliError } from "../../errors.js";
 import { fetchPlan } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { warnOfUnappliedEdits } from "../../projects/edits/warnings.js";
@@ -40,19 +42,37 @@ export async function provideDependencies(
   const needed = dependencyOrder(project).filter((name) => selected.has(name) && name !== service);
   if (needed.length === 0) return;
   const [units, machines] = await Promise.all([context.api.units(), context.api.machines()]);
-  // During an update of the cluster, an `up` that recreates nothing starts the deployed ones too.
-  const canStart = managerWithout(machines, "deployed-revisions") === undefined;
-  const deployed = deployedServices(canStart ? units : [], project.name);
+  const deployed = deployedServices(units, project.name);
+  const outdated = managerWithout(machines, "deployed-revisions");
+  if (outdated !== undefined) {
+    const idle = needed.filter((name) => !isProvided(deployed.get(name)?.instances));
+    return refuseIdle(idle, outdated.name);
+  }
   const awaited = awaitedBy(project, selected);
 
   const kept = needed.filter((name) => deployed.has(name));
   if (kept.length > 0) await warnOfUnappliedEdits(invocation, "start", project.name, kept);
 
   // Each kind may depend on the other, so they take turns in the order of their dependencies.
+  const creation = { ...images, deps: false, recreate: false, keepsSettings: true, awaited };
   for (const names of consecutive(needed, (name) => deployed.has(name))) {
     if (deployed.has(names[0]!)) await startDeployed(context, project.name, names, [...awaited]);
-    else await up(invocation, names, { ...images, deps: false, recreate: false, awaited });
+    else await up(invocation, names, creation);
   }
+}
+
+/** Tells whether a service is deployed, and all of its containers run or have completed. */
+function isProvided(instances: readonly UnitInfo[] | undefined): boolean {
+  return instances?.every(({ finished, run }) => finished || run?.type === "running") ?? false;
+}
+
+/** A manager of an earlier release cannot provide a dependency without changing the project. */
+function refuseIdle(idle: readonly string[], manager: string): void {
+  if (idle.length === 0) return;
+  const cause = `the manager ${manager} runs an earlier release`;
+  throw new CliError(`cannot start ${idle.join(", ")} for a one-off container: ${cause}`, {
+    hint: "start them with flotilla compose start or up first, or add --no-deps",
+  });
 }
 
 /** Removes the deployed services that the Compose files no longer define. */

@@ -93,6 +93,14 @@ describe("the source of a project", () => {
     expect(await history(world)).toEqual(["first", "first", undefined, "third", undefined]);
   });
 
+  it("stays if a client that sends none only adds a service", async () => {
+    const world = await startWorld();
+    await world.up([web(1)], from("first"));
+    await world.up([service("db", { recreate: "never" })], { partial: true });
+    await world.up([db(2)], { partial: true });
+    expect(await history(world)).toEqual(["first", "first", undefined]);
+  });
+
   it("is deleted with its last revision, and with the project", async () => {
     const world = await startWorld();
     for (let version = 1; version <= 12; version++) {

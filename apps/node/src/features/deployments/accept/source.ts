@@ -39,8 +39,9 @@ export async function planSource(
   const changesUnits = plan.services.some(changesDefinition);
 
   if (submitted === undefined) {
-    // A derived `up` keeps the source. Other clients have deployed from unknown files.
-    const isOutdated = present !== undefined && changesUnits && !request.isDerived;
+    // Unless it is derived or only adds services, the client has deployed from unknown files.
+    const keepsSource = request.isDerived || onlyAdds(request);
+    const isOutdated = present !== undefined && changesUnits && !keepsSource;
     return isOutdated ? { source: null, editedFiles: [] } : { editedFiles: [] };
   }
 
@@ -93,6 +94,12 @@ export async function storeSource(
 function changesDefinition({ action, changed, inPlace }: ServicePlan): boolean {
   if (inPlace) return true;
   return !isOneOf(action, ["none", "start", "restart"]) && changed[0] !== FORCED;
+}
+
+/** Tells whether a request leaves every deployed definition as it is, as that of a `compose run` does. */
+function onlyAdds({ partial, services, remove = [], retire = [] }: UnattendedUp): boolean {
+  const recreatesNone = services.every(({ recreate }) => recreate === "never");
+  return partial === true && recreatesNone && remove.length + retire.length === 0;
 }
 
 /** Tells whether a request leaves out a deployed service, or keeps containers that may differ. */
