@@ -73,6 +73,17 @@ it("makes no revision for a removed service, or for an unchanged up", async () =
   expect(runningOf(world)).toEqual({ "shop-db@.service": 1 });
 });
 
+it("lets no number of changes of replicas push out a release", async () => {
+  const world = await startWorld();
+  await world.up([web(1)]);
+  await world.up([web(2)]);
+  for (let change = 0; change < 12; change++) {
+    await world.deploy({ action: "scale", replicas: { web: change % 2 } });
+  }
+  const kept = (await world.revisions.stored("shop")).map(({ revision }) => revision);
+  expect(kept).toEqual([1, 2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+});
+
 it("shows nothing of a large revision if its deployment is not accepted", async () => {
   const world = await startWorld();
   const large = (name: string) =>

@@ -6,6 +6,7 @@ import type { FeatureContext } from "../../feature.js";
 import { lastGoodRelease, releasesOf } from "../verdicts/releases.js";
 import { withVerdicts } from "../verdicts/versions.js";
 import { inEffect } from "./content.js";
+import { unchangedGroups } from "./deployed-state.js";
 import type { History } from "./history.js";
 import type { StoredRevision } from "./records.js";
 import { deleteRevisions } from "./revision-store.js";
@@ -16,14 +17,20 @@ const REVISIONS_MAX = 10;
 /** The ranges of revisions that one transaction deletes. The next revision deletes any others. */
 const RANGES_MAX = 2;
 
-/** Drops the revisions that are not among the last ten, with or without the void ones, and are not needed. */
+/**
+ * Drops the revisions that are not needed, and are not among the last ten: of all revisions, of those in
+ * effect, or of those that do more than scale or remove services.
+ */
 export function withoutExpired(history: History): History {
   const { record, revisions, unreadable, checkpoints, verdicts } = history;
   const first = (record.revision ?? 0) - REVISIONS_MAX + 1;
   // No number of failed deployments may push out a revision that a rollback returns to.
   const judged = inEffect(revisions).map((revision) => withVerdicts(revision, verdicts));
   const lastGood = lastGoodRelease(judged)?.revision ?? 0;
-  const recent = judged.slice(-REVISIONS_MAX).map(({ revision }) => revision);
+  const defining = judged.filter((one, index) => !changesOnlyCounts(one, judged[index - 1]));
+  const recent = [judged, defining]
+    .flatMap((kind) => kind.slice(-REVISIONS_MAX))
+    .map(({ revision }) => revision);
   const needed = [...recent, lastGood, releasesOf(judged).at(-1)?.revision];
   const isKept = (revision: number): boolean =>
     revision >= first || checkpoints.has(revision) || needed.includes(revision);
@@ -33,6 +40,15 @@ export function withoutExpired(history: History): History {
     revisions: revisions.filter(({ revision }) => isKept(revision)),
     unreadable: unreadable.filter((revision) => isKept(revision) || revision > lastGood),
   };
+}
+
+/** Tells whether a revision changes services, and has no version that the one before it lacks. */
+function changesOnlyCounts(
+  { changed, groups }: StoredRevision,
+  previous: StoredRevision | undefined,
+): boolean {
+  if (previous === undefined || changed.length === 0) return false;
+  return unchangedGroups(groups, previous.groups).length === groups.length;
 }
 
 /** Returns the operations that delete all revisions but those of `kept`, and record what these need. */
