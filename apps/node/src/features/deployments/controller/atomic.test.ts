@@ -93,6 +93,13 @@ it("undoes nothing if a removed service would start on the data of its successor
   expect(versions(world)).toEqual(["store 2", "worker 1"]);
 });
 
+it("does not return to an image whose data an earlier failed up may have migrated", async () => {
+  const world = await withNewImage([...at(1, "db", { lines: DATA }), ...at(1, "worker")]);
+  await world.up([...at(2, "db", { lines: DATA }), broken(2)]);
+  const { undo } = await failAtomically(world, [broken(3)], { remove: ["db"] });
+  expect(undo).toEqual({ kept: [], reason: expect.stringMatching(/^db cannot return: a newer/) });
+});
+
 it("reports a rollback that is refused, and frees the project", async () => {
   const world = await withNewImage(at(1, "web"));
   await world.remove("image", digestOf("1"));

@@ -37,7 +37,11 @@ export async function planUndo(
 
   const deployed = deployedGroups(project, options);
   const declared = (await revisions.get(project, failed))?.spec?.services ?? [];
-  const kept = keptServices({ release, deployed, declared, forced: forcedUnits(program) }, options);
+  const earlierFailures = known.filter(
+    ({ revision }) => revision > release.revision && revision < failed,
+  );
+  const forced = forcedUnits(program);
+  const kept = keptServices({ release, earlierFailures, deployed, declared, forced }, options);
   // Its data has passed to a service of another name, which the rollback would remove.
   const replaced = kept.find(({ service }) => !declared.some((one) => one.service === service));
   if (replaced) return nothingUndone(`${replaced.service} cannot return: ${replaced.reason}`);

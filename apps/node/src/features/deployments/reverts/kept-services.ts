@@ -15,6 +15,8 @@ import { findUnitsOnNewerData, type Known, newerDataText, type Version } from ".
 export interface Failed {
   /** The revision to return to. */
   readonly release: StoredRevision;
+  /** The revisions between that one and the `up`. They have failed too, and have left a change. */
+  readonly earlierFailures: readonly StoredRevision[];
   readonly deployed: readonly UnitGroup[];
   /** The services of the `up`'s own revision. */
   readonly declared: readonly ServiceSpec[];
@@ -27,7 +29,7 @@ export interface Failed {
  * data, and the changed services that they depend on.
  */
 export function keptServices(failed: Failed, known: Known): KeptService[] {
-  const { release, deployed, declared, forced } = failed;
+  const { release, earlierFailures, deployed, declared, forced } = failed;
   const same = unchangedGroups(deployed, release.groups).map(({ name }) => name);
   const earlierGroups = release.groups.filter(({ name }) => !same.includes(name));
   const newerGroups = deployed.filter(({ name }) => !same.includes(name));
@@ -36,7 +38,11 @@ export function keptServices(failed: Failed, known: Known): KeptService[] {
   const earlier = earlierGroups.flatMap(versionsOf);
   const isNew = ({ unit, file }: Version): boolean =>
     !earlier.some((old) => old.unit === unit && old.file.content === file.content);
-  const started = newer.filter((version) => isNew(version) && mayHaveRun(version, known.view));
+  // The machines no longer know whether a replaced version has run, and any doubt counts as a run.
+  const started = [
+    ...newer.filter((version) => mayHaveRun(version, known.view)),
+    ...earlierFailures.flatMap(({ groups }) => groups.flatMap(versionsOf)),
+  ].filter(isNew);
   const paths = findUnitsOnNewerData({ earlier, newer, started }, known);
 
   const reasons = new Map<string, string>();
