@@ -167,6 +167,17 @@ describe("a default checkpoint", () => {
       expect([world.versions(), pausedAtStarts, world.leftovers()]).toEqual([[2, 2], [], []]);
     },
   );
+
+  it("gives the project the images that it has chosen, although the checkpoint fails", async () => {
+    const world = await start();
+    world.hooks.around = (name, work) =>
+      name === "copy m1" ? Promise.reject(new Error("I/O error")) : work();
+    await world.pull();
+    const images = { "localhost/base:latest": world.tags.base };
+    expect((await world.up(shop(2), { images })).warnings).toHaveLength(1);
+    const tag = world.view.records.projectTag.get("shop/localhost/base:latest");
+    expect(tag.value.digest).toBe(world.tags.base);
+  });
 });
 
 describe("the expiry", () => {

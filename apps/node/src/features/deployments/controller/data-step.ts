@@ -30,17 +30,21 @@ import { jointWrites } from "./write-steps.js";
  */
 export function dataStep(step: DataStep, run: StepRun): Outcome {
   const outcome = commitData(step, run);
-  return outcome.type === "fail" && step.job.isDefault ? giveUp(outcome.failure, run) : outcome;
+  const isGivenUp = outcome.type === "fail" && step.job.isDefault;
+  return isGivenUp ? giveUp(outcome.failure, step, run) : outcome;
 }
 
-/** Lets a deployment continue without its default checkpoint. Discarding the attempt ends its pauses. */
-function giveUp({ message }: DeploymentFailure, run: StepRun): Outcome {
+/**
+ * Lets a deployment continue without its default checkpoint. Discarding the attempt ends its pauses.
+ * The project still gets the step's images, or the next `up` would return to the earlier ones.
+ */
+function giveUp({ message }: DeploymentFailure, step: DataStep, run: StepRun): Outcome {
   const attempts = [...run.view.records.checkpoint].filter(
     ([, { value }]) => value.state === "taking" && value.deployment === run.origin.deployment,
   );
   return {
     type: "next",
-    writes: attempts.map(([id]) => dropWrites([id], run)),
+    writes: [...tagWrites(step, run), ...attempts.map(([id]) => dropWrites([id], run))],
     compare: attempts.map(([id, known]) =>
       unchanged(run.keys.of("checkpoint", id), known.modRevision),
     ),
@@ -50,6 +54,10 @@ function giveUp({ message }: DeploymentFailure, run: StepRun): Outcome {
       warnings: [...record.warnings, harmless(`warning: ${message}`)],
     }),
   };
+}
+
+function tagWrites({ images = {} }: DataStep, { keys, project }: StepRun): RequestOp[][] {
+  return setProjectTags(keys, project, images).map((write) => [write]);
 }
 
 function omissionWarning({ name, reason }: OmittedData): Warning {
@@ -77,7 +85,7 @@ function commitData(step: DataStep, run: StepRun): Outcome {
   const writes = [
     ...jointWrites(units, run),
     ...ownersOfNew(record, run),
-    ...setProjectTags(keys, run.project, step.images ?? {}).map((write) => [write]),
+    ...tagWrites(step, run),
     ...commitWrites(run, id, taken),
   ];
   if (job.retains) {

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { ADMIN, IMAGE, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
+import { readRequest } from "../plan/submitted.js";
 import { withPromotedImages } from "./promotion.js";
 
 const CI = { kind: "user", role: "deploy", name: "ci", project: "prod" };
@@ -21,7 +22,7 @@ async function startStaging() {
   await world.writer.create(["prod"]);
   await world.up([service("web"), service("worker")]);
   const promote = async (services, caller = ADMIN) => {
-    const request = { action: "up", services, imagesFrom: "shop" };
+    const request = readRequest({ action: "up", services, imagesFrom: "shop" });
     return (await withPromotedImages("prod", request, caller, world)).images;
   };
   return { world, promote };
@@ -57,6 +58,13 @@ it("refuses after a failed deployment, although that was undone", async () => {
   const { world, promote } = await startStaging();
   await world.up([service("web", { version: 2, act: "fail" })]);
   await expect(promote([ofProduction("web")])).rejects.toThrow("has not succeeded");
+});
+
+it("refuses while its source is rolled back", async () => {
+  const { world, promote } = await startStaging();
+  await world.up([service("web", { version: 2 })]);
+  await world.submit({ action: "rollback" });
+  await expect(promote([ofProduction("web")])).rejects.toThrow("it is being deployed");
 });
 
 it("refuses a version that has never run", async () => {

@@ -77,7 +77,8 @@ async function deployedRevision(
 ): Promise<StoredRevision> {
   const command = `flotilla compose -p ${source}`;
   const changes = deployments.list(source).map(({ record }) => record);
-  if (changes.some((record) => isActiveDeployment(record) && record.action === "up")) {
+  const active = changes.filter(isActiveDeployment);
+  if (active.some(({ action }) => action === "up" || action === "rollback")) {
     throw refusal(source, "it is being deployed", `${command} follow waits for that`);
   }
 
