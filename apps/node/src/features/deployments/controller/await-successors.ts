@@ -2,6 +2,7 @@
 
 import { servingMachinesOf } from "../../../engine/replacements/requests.js";
 import type { NextRun, UpdateOptions } from "../../../engine/replacements/successors.js";
+import { isBeingReplaced } from "../../../state/rollouts/replacements.js";
 import { fileOf } from "../../../state/units/definitions.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { fileFor } from "../plan/names.js";
@@ -37,7 +38,9 @@ export function awaitRestoredUnits(run: StepRun): Outcome | undefined {
   if (writes.length === 0 || serving.length === 0) return undefined;
 
   // The whole project stops, so a unit that does not serve now must be able to start too.
-  const runs = launchedBy(writes, files).map(({ unit, file }) => {
+  const runs = launchedBy(writes, files).flatMap(({ unit, file }) => {
+    // Its preparation would wait for minutes behind the start that is being undone.
+    if (isBeingReplaced(view, unit)) return [];
     const own = [...(view.states.get(unit)?.keys() ?? [])];
     return { unit, file, from: own.length > 0 ? own : serving.slice(0, 1) };
   });
