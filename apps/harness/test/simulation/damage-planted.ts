@@ -95,6 +95,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   failure: { name: "yearly.service" },
   departure: { name: "sticky.service" },
   replacement: { name: `worker@1.service/${MACHINE}` },
+  replacementRequest: { name: `worker@1.service/${MACHINE}` },
   extraInstance: { name: "worker@.service" },
   trial: { name: "restore" },
   volumeMove: { name: "1" },

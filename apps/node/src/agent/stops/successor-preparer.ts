@@ -67,7 +67,7 @@ export class SuccessorPreparer implements Disposable {
   /** Begins the preparations of new requests, and aborts those of withdrawn ones. */
   #follow(): void {
     const { view, machineId, log } = this.#options;
-    const version = view.versionOf("replacement", "machine");
+    const version = view.versionOf("replacement", "replacementRequest", "machine");
     if (version === this.#version || view.isSaved) return;
     this.#version = version;
 

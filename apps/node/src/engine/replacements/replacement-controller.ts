@@ -6,7 +6,12 @@ import {
   type Replacement,
   successorOf,
 } from "../../state/rollouts/replacements.js";
-import { mayGoElsewhere, preparesItself, type Successor } from "../../state/rollouts/successors.js";
+import {
+  isRequested,
+  mayGoElsewhere,
+  preparesItself,
+  type Successor,
+} from "../../state/rollouts/successors.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type GuardedWrite, nested, transactions } from "../../state/writes/guarded-writes.js";
 import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
@@ -73,7 +78,7 @@ export class ReplacementController implements Controller {
     }
 
     const requests = successors.takeRequests();
-    const writes = new Map<string, GuardedWrite>();
+    const writes = this.#dropEndedRequests();
     for (const replacement of allReplacements(view)) {
       const request = requests.get(replacement.name);
       const isAsked = request !== undefined && storedFor(view, request) !== undefined;
@@ -92,6 +97,18 @@ export class ReplacementController implements Controller {
     return this.#switches.isRunning ? POLL_MS.switch : undefined;
   }
 
+  /** Returns the deletions of the requests whose replacements are gone, by name. */
+  #dropEndedRequests(): Map<string, GuardedWrite> {
+    const { keys, view } = this.#options;
+    const writes = new Map<string, GuardedWrite>();
+    for (const [name, { modRevision }] of view.records.replacementRequest) {
+      if (view.records.replacement.has(name)) continue;
+      const key = keys.of("replacementRequest", name);
+      writes.set(name, { compare: [unchanged(key, modRevision)], success: [deleteOp(key)] });
+    }
+    return writes;
+  }
+
   /** Stores a request, unless another manager is waiting for a more urgent replacement of the run. */
   #begin(request: SuccessorRequest): GuardedWrite | undefined {
     const { view } = this.#options;
@@ -101,7 +118,7 @@ export class ReplacementController implements Controller {
   }
 
   #advance(replacement: Replacement, isAsked: boolean): GuardedWrite | undefined {
-    const { keys } = this.#options;
+    const { keys, view } = this.#options;
     const { name, record, revision } = replacement;
     const key = keys.of("replacement", name);
     const compare = [unchanged(key, revision)];
@@ -110,6 +127,7 @@ export class ReplacementController implements Controller {
     if (phase === "switching" || next === undefined) {
       return this.#hasSwitched(replacement) ? deletion : undefined;
     }
+    if (!isRequested(view, replacement)) return deletion;
 
     const isOverdue = this.#preparations.see(`${name} ${revision}`) > next.limitMs + ANSWER_MS;
     const isInUse = isAsked || (!isOverdue && this.#isInUse(replacement, next));

@@ -8,6 +8,7 @@ import {
   describeRefusal,
   mayGoElsewhere,
   refusalsIn,
+  requestFor,
   type Successor,
 } from "../../state/rollouts/successors.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
@@ -78,17 +79,22 @@ export function beginning(
 
   const isSameMove = earlier?.next?.file.hash === hash && [earlier, request].every(mayGoElsewhere);
   const { [machine]: _askedAgain, ...refusedBy } = isSameMove ? refusalsIn(earlier) : {};
+  const next = { machine, file: { hash, content }, limitMs };
   const record: Records["replacement"] = {
     cause,
     phase: "preparing",
     startedAt: view.states.get(unit)?.get(from)?.value.startedAt ?? 0,
-    next: { machine, file: { hash, content }, limitMs },
+    next,
     ...(Object.keys(refusedBy).length > 0 && { refusedBy }),
   };
   const key = keys.of("replacement", nameOf(request));
+  const requestKey = keys.of("replacementRequest", nameOf(request));
   return {
     compare: [unchanged(key, known?.modRevision ?? 0)],
-    success: [putOp(key, encodeRecord("replacement", record))],
+    success: [
+      putOp(key, encodeRecord("replacement", record)),
+      putOp(requestKey, encodeRecord("replacementRequest", requestFor(next))),
+    ],
   };
 }
 

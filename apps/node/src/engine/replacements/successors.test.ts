@@ -16,7 +16,7 @@ import { REPLACEMENT_KINDS } from "../../state/kinds/replacements.js";
 import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord } from "../../state/records.js";
 import { newRollout } from "../../state/rollouts/new-rollout.js";
-import { refusalsOfMove } from "../../state/rollouts/successors.js";
+import { refusalsOfMove, requestFor, successorsOn } from "../../state/rollouts/successors.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
 import { Registry, unitHash } from "../../state/writes/registry.js";
@@ -510,11 +510,28 @@ it("a restore fetches its image, and needs no path that it may bring back", asyn
   const cluster = await startCluster({ m1: {} });
   const content = container("Volume=/no/such/path:/data");
   const next = { machine: "m1", file: { hash: unitHash(content), content }, limitMs: 60_000 };
+  await cluster.put("replacementRequest", `${WEB}/m1`, requestFor(next));
   const record = { cause: "restore", phase: "preparing", startedAt: 1, next };
   await cluster.put("replacement", `${WEB}/m1`, record);
   const phase = () => cluster.view.records.replacement.get(`${WEB}/m1`).value.phase;
   await expect.poll(phase).toBe("ready");
   expect(cluster.prepared).toEqual([`m1 ${WEB}`]);
+});
+
+it("a successor that no manager has asked for gets nothing, and is deleted", async () => {
+  const cluster = await startCluster({ m1: {} });
+  const { replacement, replacementRequest } = cluster.view.records;
+  await cluster.run(WEB, container(), "m1");
+  const nextWith = (content) => ({ machine: "m1", file: { hash: "1", content }, limitMs: 60_000 });
+  await cluster.put("replacementRequest", `${WEB}/m1`, requestFor(nextWith(container())));
+
+  const next = nextWith(container("Secret=other"));
+  const record = { cause: "replace", phase: "preparing", startedAt: 1, next };
+  await cluster.put("replacement", `${WEB}/m1`, record);
+  expect(successorsOn(cluster.view, "m1")).toEqual([]);
+
+  await cluster.after(() => replacement.size + replacementRequest.size).toBe(0);
+  expect(cluster.prepared).toEqual([]);
 });
 
 it("a drain waits for the update of a unit", async () => {

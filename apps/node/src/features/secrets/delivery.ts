@@ -5,7 +5,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { managersKnowSuccessors, successorsOn } from "../../state/rollouts/successors.js";
+import { successorsOn } from "../../state/rollouts/successors.js";
 import { servedBy } from "../../state/runs/launch.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -59,8 +59,7 @@ export class Delivery {
         for (const id of valueIdsOf(content)) needed.add(id);
       }
     }
-    // A manager of 0.7.0 would let a worker name any file as its successor's.
-    for (const { record } of managersKnowSuccessors(view) ? successorsOn(view, machine) : []) {
+    for (const { record } of successorsOn(view, machine)) {
       if (record.phase === "switching") continue;
       for (const id of valueIdsOf(record.next?.file.content ?? "")) needed.add(id);
     }

@@ -57,6 +57,12 @@ function replacementFollowers({ name, value }: FollowedRecord<ReplacementRecord>
   return { topics: [...[...machines].map(machineTopic), ...observers] };
 }
 
+const request = fields({ machine: v.string(), digest: v.string() });
+
+function requestFollowers({ value }: FollowedRecord<v.InferOutput<typeof request>>): Audience {
+  return { topics: [machineTopic(value.machine)] };
+}
+
 /** The next file decides which secrets a machine gets, so no worker may choose it. */
 function isSwitch({ record, stored }: WorkerWrite<ReplacementRecord>): boolean {
   const keepsNext = record.next === undefined || isDeepStrictEqual(record.next, stored?.next);
@@ -82,6 +88,13 @@ export const REPLACEMENT_KINDS = {
     mayAnswer: isAnswer,
     followers: replacementFollowers,
     replans: "unit",
+  },
+  /** By the name of a replacement: its successor, as a manager has asked for it. See `isRequested`. */
+  replacementRequest: {
+    folder: "replacement-requests",
+    schema: request,
+    writer: "manager",
+    followers: requestFollowers,
   },
   /** By template: the instance that serves while others are replaced, and the run that marks it. */
   extraInstance: {

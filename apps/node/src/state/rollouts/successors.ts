@@ -1,5 +1,6 @@
 // The successors that replacements ask for. replacements.ts describes the phases.
 
+import { hash as hashOf } from "node:crypto";
 import { hasCapability, isOneOf } from "@flotilla/internal";
 import { isUpWith } from "../capabilities/queries.js";
 import { nameOfMachine } from "../membership/roster.js";
@@ -16,8 +17,23 @@ export type Successor = NonNullable<Records["replacement"]["next"]>;
 /** Lists the replacements whose successors are to run on a machine, and that it has not refused. */
 export function successorsOn(view: ClusterView, machine: string): Replacement[] {
   return allReplacements(view).filter(
-    ({ record }) => record.next?.machine === machine && record.phase !== "refused",
+    (replacement) =>
+      replacement.record.next?.machine === machine &&
+      replacement.record.phase !== "refused" &&
+      isRequested(view, replacement),
   );
+}
+
+/** Returns the record with which a manager vouches for a successor. */
+export function requestFor({ machine, file }: Successor): Records["replacementRequest"] {
+  return { machine, digest: hashOf("sha256", file.content) };
+}
+
+/** Tells whether a manager has asked for a successor. One of 0.7.0 lets a worker write any into its replacements. */
+export function isRequested(view: ClusterView, { name, record: { next } }: Replacement): boolean {
+  const stored = view.records.replacementRequest.get(name)?.value;
+  if (next === undefined || stored?.machine !== next.machine) return false;
+  return stored.digest === requestFor(next).digest;
 }
 
 /** Tells whether the scheduler has chosen a successor's machine, and can choose another. */
