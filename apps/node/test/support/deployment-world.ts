@@ -268,7 +268,7 @@ export async function startWorld() {
     finish,
     deploy,
     leadership: () => leadership,
-    controller: () => controllers.at(-1),
+    controller: () => controllers.find((one) => one instanceof DeploymentController),
     up: (services, { accept, ...more } = {}) =>
       deploy({ action: "up", services, ...more }, { accept }),
     plan: (request, caller = ADMIN) => deployer.plan("shop", request, caller),

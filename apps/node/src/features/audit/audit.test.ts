@@ -196,6 +196,7 @@ describe("routes", () => {
       "deployments homes create",
       "deployments images create",
       "deployments machines create",
+      "deployments one-off",
       "deployments plan",
       "deployments prepare",
       "deployments turn delete",

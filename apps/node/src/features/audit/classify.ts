@@ -52,7 +52,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "GET /flotilla/v1/units/:name/journal/search": "logs",
   "POST /flotilla/v1/units/:name/exec": "exec",
   "POST /flotilla/v1/units/:name/input": "attach",
-  "POST /flotilla/v1/units/:name/reattach": "attach",
+  "POST /flotilla/v1/units/:name/reattach": "reattach",
   "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
   "POST /flotilla/v1/deployments/:name/kill": "kill",

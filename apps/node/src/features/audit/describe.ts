@@ -22,7 +22,7 @@ const DETAIL_FIELDS = [
   "type severity updates provider channel source.reference network publish volumes interface",
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
   "deployment services request.units request.revertProtection keepProtection",
-  "exclude include",
+  "exclude include request.imagesFrom request.atomic request.replicas request.provenance.commit",
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",
   "request.profiles request.images to prefer service right tls via",
   "request.resume entry owner.unit owner.destination moved skipDamaged addresses",

@@ -17,7 +17,8 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
   selector policy metadata sshKeys sha256 appId email username author platform publicKey signatures
   terminal interactive remove workingDirectory source.type eab dns partial
   composeFiles request.paths isFile declared scope externalVolumes built
-  request.lookUpTags request.folder forceRevert`.split(/\s+/);
+  request.lookUpTags request.folder forceRevert request.provenance.isDirty request.dependencies
+  request.keepsSettings received`.split(/\s+/);
 
 /** The routes of each pair do the same. */
 const SAME_ACTION = [
