@@ -298,6 +298,7 @@ it("says which version each service has after a failure, and leaves a failed job
     ["migrate", "new", "failed", 1],
     ["web", "previous", "healthy", 1],
   ]);
+  expect(versions.map(({ serves }) => serves)).toEqual([true, true, false, true]);
   expect(versions[0]).toMatchObject({ image: "localhost/base", digest: IMAGE });
   const unit = (name: string) => world.reader.unit("shop", `shop-${name}@1.service`);
   expect(unit("migrate").containers[0].status).toBe("failed");

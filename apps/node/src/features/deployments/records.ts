@@ -61,6 +61,7 @@ const VersionSchema = fields({
   image: v.string(),
   digest: v.exactOptional(v.string()),
   status: v.string(),
+  serves: v.exactOptional(v.boolean()),
   containers: v.number(),
 }) as v.GenericSchema<ServiceVersion>;
 

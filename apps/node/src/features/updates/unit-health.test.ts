@@ -25,3 +25,19 @@ it.each([
     expect(unitProblem(["db.service"], units)).toBe(problem);
   },
 );
+
+it.each([
+  [{ readiness: "serving" }, undefined],
+  [{ readiness: "serving", recovery: "begun" }, "db.service is restarting"],
+  [{ readiness: "stable", restarts: 3 }, undefined],
+])("reads the verdict %j of an active unit", (state, problem) => {
+  const view = new ClusterView({
+    store: undefined,
+    keys: registryKeys("/flotilla/", FEATURE_KINDS),
+  });
+  view.desired.set("db.service", { value: { state: "launched" } });
+  view.states.set("db.service", new Map([["m1", { value: { active: "active", ...state } }]]));
+  const statuses = [{ name: "db.service", active: "active" }];
+  const units = { view, models: new UnitModels(), machineId: "m1", statuses };
+  expect(unitProblem(["db.service"], units)).toBe(problem);
+});

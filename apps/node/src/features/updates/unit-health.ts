@@ -1,6 +1,6 @@
 import type { UnitStatus } from "@flotilla/supervisor";
 import { modelOf, waitsFor } from "../../state/placement/ties.js";
-import { failureCauseOf, isServing, readinessOf } from "../../state/readiness.js";
+import { failureCauseOf, isRecovering, isServing, readinessOf } from "../../state/readiness.js";
 import { hasEnded, runOf } from "../../state/runs/run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -10,7 +10,7 @@ export interface LocalUnits {
   readonly view: ClusterView;
   readonly models: UnitModels;
   readonly machineId: string;
-  readonly statuses: readonly Pick<UnitStatus, "name" | "active" | "restarts">[];
+  readonly statuses: readonly Pick<UnitStatus, "name" | "active">[];
 }
 
 /** The units that are active and healthy, and that a new release must therefore keep so. */
@@ -53,6 +53,7 @@ function isAwaited(name: string, { view, models, machineId }: LocalUnits): boole
 function faultOf(name: string, { view, machineId }: LocalUnits): string | undefined {
   const state = view.states.get(name)?.get(machineId)?.value;
   if (state === undefined) return undefined;
+  if (isRecovering(state)) return "restarting";
   const readiness = readinessOf(state);
   if (isServing(state) || readiness === "completed") return undefined;
   return failureCauseOf(state) === "unhealthy" ? "unhealthy" : readiness;

@@ -180,7 +180,7 @@ export class UpdateAgent implements AsyncDisposable {
     const { signal } = this.#closing;
     const trial = this.#reported()?.trial ?? { units: [], healthyMs: 0, limitMs: RECOVERY_MS };
     const began = performance.now();
-    let healthy = { since: began, restarts: -1 };
+    let healthySince = began;
     let lastProblem = "it was not healthy for long enough";
     let isReported = false;
     while (!signal.aborted) {
@@ -188,15 +188,10 @@ export class UpdateAgent implements AsyncDisposable {
       const knowsUnits = view.include("update trial", trial.units.flatMap(observerTopics));
       const isMember = isReported && isJoined() && view.connected && knowsUnits;
       if (isMember) slots.keepAlive();
-      const units = this.#units();
-      const problem = isMember ? unitProblem(trial.units, units) : "it lost the cluster";
-      const restarts = units.statuses
-        .filter(({ name }) => trial.units.includes(name))
-        .reduce((sum, status) => sum + status.restarts, 0);
+      const problem = isMember ? unitProblem(trial.units, this.#units()) : "it lost the cluster";
       const now = performance.now();
-      if (problem !== undefined || restarts !== healthy.restarts)
-        healthy = { since: now, restarts };
-      if (problem === undefined && now - healthy.since >= trial.healthyMs) {
+      if (problem !== undefined) healthySince = now;
+      if (problem === undefined && now - healthySince >= trial.healthyMs) {
         await slots.markGood();
         view.include("update trial", []);
         return log.info("the new release is healthy and was marked good");

@@ -96,6 +96,8 @@ export interface ServiceVersion {
   readonly image: string;
   readonly digest?: string;
   readonly status: ContainerStatus;
+  /** Their machines found that they take requests, and have not just crashed. Absent if a leader of 0.7.0 wrote it. */
+  readonly serves?: boolean;
   /** Their number. */
   readonly containers: number;
 }

@@ -1,6 +1,7 @@
 import type { ServiceVersion } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitDefinition } from "@flotilla/units/internal";
+import { isRecovering, isServing } from "../../../state/readiness.js";
 import { factsOf, hashOf } from "../../../state/units/definitions.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
@@ -25,7 +26,8 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
       const { version, definition } = isChanged
         ? versionOn(container, deployed, program.files[deployed.group])
         : { version: "unchanged" as const, definition: deployed.definition };
-      const entry = { service: unit.service, version, ...imageOf(unit, definition) };
+      const serves = isServing(container.state) && !isRecovering(container.state);
+      const entry = { service: unit.service, version, serves, ...imageOf(unit, definition) };
       const key = JSON.stringify([entry, container.status]);
       const containers = (versions.get(key)?.containers ?? 0) + 1;
       versions.set(key, { ...entry, status: container.status, containers });
