@@ -168,15 +168,15 @@ describe("a second deployment", () => {
     expect((await world.up([service("web")])).phase).toBe("done");
   });
 
-  it("is the same one if it has the same ID, and only five are kept", async () => {
+  it("is the same one if it has the same ID, and only five and the last change are kept", async () => {
     const world = await startWorld();
     const body = { request: { action: "up", services: [service("web", { recreate: "always" })] } };
-    for (const id of ["1", "2", "3", "4", "5", "6", "6", "6"]) {
+    for (const id of ["1", "2", "3", "4", "5", "6", "7", "7", "7"]) {
       await world.deployer.submit("shop", id, body, ADMIN);
       await world.finish(id);
     }
-    expect(world.events.filter((one) => one.startsWith("start"))).toHaveLength(6);
-    expect(world.deployments.list("shop").map(({ id }) => id)).toEqual(["2", "3", "4", "5", "6"]);
+    expect(world.events.filter((one) => one.startsWith("start"))).toHaveLength(7);
+    expect(world.deployments.list("shop").map(({ id }) => id)).toEqual([..."134567"]);
   });
 
   it("can follow one that is cancelled, which changes no further service", async () => {
