@@ -15,8 +15,5 @@ export function folderWith(files: Record<string, string>, folder = "shop"): stri
   return join(root, folder);
 }
 
-/** Returns a container's file. `more` continues [Container], at line 3. */
-export const container = (more = ""): string => `[Container]\nImage=localhost/a\n${more}\n`;
-
 /** Returns a service's file. `more` continues [Service], at line 3. */
 export const service = (more = ""): string => `[Service]\nExecStart=/bin/true\n${more}\n`;

@@ -54,7 +54,7 @@ import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
 export { safeFreeBytes } from "./garbage/disk-level.js";
-export { imagesIn, neededImages, pinnedImages } from "./pins.js";
+export { imagesIn, neededImages } from "./pins.js";
 export {
   adoptTags,
   forgetProjectTags,
