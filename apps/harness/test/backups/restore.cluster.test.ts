@@ -44,7 +44,7 @@ it.runIf(canBackUp)(
     await inApp(`mkdir /written/cache; echo 1 >/written/cache/a`);
     const options = ["--schedule=2099-01-01", `--exclude=${written}/cache`];
     const plan = await cluster.ok("backup", "configure", ...repository, ...options);
-    expect(plan).toMatch(/\nshop_named +n1 +[\d.]+ ?\w+ /);
+    expect(plan).toMatch(/\nshop_named\s+n1\s+[\d.]+K\s/);
     await cluster.ok("backup", "run");
     expect(await cluster.ok("backup", "files", written)).not.toContain("cache/a");
     await inApp(`${DAMAGE}; echo 2 >/written/cache/a`);
