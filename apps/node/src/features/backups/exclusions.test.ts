@@ -32,14 +32,23 @@ it("leaves out the data at, inside and around a name, and pauses none of its wri
   });
 });
 
-it("lets a restore spare the excluded files, also once they are included again", async () => {
-  const cluster = await excluding();
-  const { key } = listItems(cluster).find(({ name }) => name === "data");
-  const saved = { id: "1", item: key, time: NOW, format: "2", volume: "data", method: "stop" };
-  const snapshots = [{ ...saved, excludes: excludesTag(["tmp"]) }];
-  const { steps } = planRestore(cluster, listItems(cluster), snapshots, { volume: "data" });
-  expect(steps).toMatchObject([{ name: "data", spared: ["tmp"] }]);
-});
+it.each([
+  [["data/tmp"], []],
+  [[], ["not-restored"]],
+])(
+  "lets a restore spare the files that were excluded, if the settings exclude %j",
+  async (names, codes) => {
+    const cluster = await excluding(...names);
+    const { key } = listItems(cluster).find(({ name }) => name === "data");
+    const saved = { id: "1", item: key, time: NOW, format: "2", volume: "data", method: "stop" };
+    const snapshots = [{ ...saved, excludes: excludesTag(["tmp"]) }];
+    const { steps, notices } = planRestore(cluster, listItems(cluster), snapshots, {
+      volume: "data",
+    });
+    expect(steps).toMatchObject([{ name: "data", spared: ["tmp"] }]);
+    expect(notices.consequences.map(({ code }) => code)).toEqual(codes);
+  },
+);
 
 it("saves a volume that is included again after its units are gone", async () => {
   const cluster = await excluding("data");

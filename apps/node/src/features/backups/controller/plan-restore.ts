@@ -7,6 +7,7 @@ import { below, DataMap, relationOf, splitName } from "../../data/index.js";
 import { conflict, findVolume, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
+import { excludedNames } from "../exclusions.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
 import type { ExpectedDisks } from "../lost-mounts.js";
@@ -150,7 +151,8 @@ export function planRestore<S extends Source>(
     item: sourceOf(step, items, request),
     isInPlace: isInPlace(step),
   }));
-  notices.add(...sparedNotices(map, items, filled), ...lostLinkWarnings(map, unique));
+  notices.add(...sparedNotices(map, items, filled, excludedNames(view)));
+  notices.add(...lostLinkWarnings(map, unique));
   notices.add(...unique.flatMap((step) => systemFilesAt(known, step, named?.name) ?? []));
   unique.sort((a, b) => b.type.localeCompare(a.type));
   return { steps: withLinks(known, items, unique, notices), notices };

@@ -4,6 +4,7 @@ import type { Consequence, Warning } from "@flotilla/client";
 import { consequence, harmless, requested } from "@flotilla/client/internal";
 import type { NodeError } from "../../../errors.js";
 import { below, type DataMap, listUses, splitName } from "../../data/index.js";
+import { exclusionOf } from "../exclusions.js";
 import type { Item, Known } from "../items.js";
 import type { Source } from "../layers.js";
 import { isUploadCopy } from "../upload-copies.js";
@@ -70,6 +71,7 @@ export function sparedNotices(
   map: DataMap,
   items: readonly Item[],
   filled: readonly Filled[],
+  exclusions: readonly string[],
 ): Notice[] {
   const restored = new Set(filled.map(({ name, machine }) => map.placeOf({ name, machine }).path));
   return filled.flatMap(({ name, machine, item, spared, isInPlace }) =>
@@ -85,7 +87,8 @@ export function sparedNotices(
       const text = isInPlace
         ? `${path} stays as it is, because it is not a part of this backup`
         : `${name} is restored without ${subpath}, which is not a part of this backup`;
-      if (inner?.method === "none") return requested(text);
+      const { subpaths } = exclusionOf(map, item ?? { name, machine }, exclusions);
+      if (inner?.method === "none" || subpaths.includes(subpath)) return requested(text);
       if (inner && (inner.project !== item?.project || inner.isReadOnly)) return harmless(text);
       const message = `${path} would not be restored: it is not a part of this backup`;
       return consequence("not-restored", inner?.name ?? path, message);
