@@ -103,7 +103,7 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("access auth projects secrets store-tls membership/rotation"),
-      harnessTests("backups/etcd-commands compose/data compose/postgres-ha"),
+      harnessTests("backups/etcd-commands compose/data compose/postgres-ha compatibility"),
       daemonTests("ingress"),
     ],
   },

@@ -17,7 +17,9 @@ const workspaces = ["packages", "apps"].flatMap((folder) =>
 );
 
 /** After the first, the programs of these READMEs need a cluster, or do not exit. */
-const NEED_A_CLUSTER = ["raft", "kv", "kv-client", "discovery"].map((name) => `packages/${name}`);
+const NEED_A_CLUSTER = ["deploy", "raft", "kv", "kv-client", "discovery"].map(
+  (name) => `packages/${name}`,
+);
 
 function withoutTypes(source, target) {
   const compilerOptions = { target, module: ts.ModuleKind.ESNext };
