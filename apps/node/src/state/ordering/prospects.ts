@@ -6,6 +6,7 @@ import { failureCauseOf, isServing, readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { recordedRunOf } from "../runs/run-record.js";
+import { awaitsRecords } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { isHopeless, launchedOf, unmetConditions, waitOf } from "./start-conditions.js";
@@ -32,6 +33,7 @@ export function prospectOf(
   const { unit, state } = condition;
   if (isHopeless(condition, view)) return "hopeless";
   if (state === "completed" || visited.has(unit)) return "unknown";
+  if (awaitsRecords(unit, view)) return "starting";
 
   const path = new Set([...visited, unit]);
   const prospects = launchedOf(unit, view).flatMap((name) => {

@@ -5,7 +5,7 @@ import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
 import type { Run } from "../runs/run-record.js";
-import { withContainers } from "../units/pods.js";
+import { awaitsRecords, withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
@@ -85,7 +85,8 @@ export function isHopeless({ unit, state }: StartCondition, view: ClusterView): 
     const run = runOf(view, name);
     return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
   };
-  return launched.every(isOver) || (state === "completed" && launched.some(isOver));
+  const isDown = launched.every(isOver) || (state === "completed" && launched.some(isOver));
+  return isDown && !awaitsRecords(unit, view);
 }
 
 /** Describes each distinct condition, as in "db@.service to be healthy". */
@@ -107,7 +108,7 @@ function isMet(
       .map(([, { value }]) => value);
   const isLost = (name: string): boolean =>
     isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
-  if (optional && launched.every(isLost)) return true;
+  if (optional && launched.every(isLost) && !awaitsRecords(unit, view)) return true;
   if (state === "completed") {
     // A deployment whose job fails leaves the dependants as they were, and they must still scale and restart.
     const isDone = (name: string): boolean =>

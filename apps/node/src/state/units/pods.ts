@@ -1,5 +1,5 @@
 import { splitPins } from "@flotilla/client/internal";
-import type { UnitModel } from "@flotilla/units";
+import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { podNameOf } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import type { Records } from "../records.js";
@@ -34,6 +34,28 @@ export function isLeftOver(content: string, view: ClusterView): boolean {
   const pod = podOf(content);
   if (pod === undefined || unreadableOfUnit(view, pod.unit) !== undefined) return false;
   return view.units.get(pod.unit)?.value.hash !== pod.hash;
+}
+
+/**
+ * Tells whether a container, or an instance of a template, is in a launched pod and lacks its records. That
+ * lasts a moment if they could not be written with the pod, as when the same transaction has deleted them.
+ */
+export function awaitsRecords(unit: string, view: ClusterView): boolean {
+  const lacksRecords = (container: string): boolean => {
+    if (unreadableOfUnit(view, container) !== undefined) return false;
+    const content = view.units.get(container)?.value.content;
+    return content === undefined || isLeftOver(content, view);
+  };
+  // A pod's file names its containers, so most need no parsing.
+  const { prefix } = parseUnitName(unit);
+  return view.units.entries().some(([pod, { value }]) => {
+    if (podNameOf(pod) === undefined || !value.content.includes(prefix)) return false;
+    if (view.desired.get(pod)?.value.state !== "launched") return false;
+    const containers = parseUnit(pod, value.content).model?.pod?.containers ?? [];
+    return containers
+      .map(({ model }) => model.name)
+      .some(({ name, template }) => (name === unit || template === unit) && lacksRecords(name));
+  });
 }
 
 /** Returns the field that makes a write of a unit's desired state a new request, if the unit is a pod. */
