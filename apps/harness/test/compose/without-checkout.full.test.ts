@@ -93,6 +93,7 @@ describe.runIf(canRunNetworkCluster)("a project that CI deploys", { timeout: 400
     expect(await ci.ok(`${promote} 2>&1`)).not.toMatch(/Building|Pulling/);
 
     await staging.ok("flotilla compose down -v");
+    await cluster.ok("token", "revoke", "staging");
     await cluster.ok("project", "rm", "staging");
     await ci.ok("flotilla compose down");
     await cluster.ok("image", "prune");
