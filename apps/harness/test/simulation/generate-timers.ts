@@ -73,6 +73,11 @@ export const TIMER_SITUATIONS: Record<string, Scenario> = {
     ...MACHINES.flatMap(drain),
     wait(10),
   ]),
+  "a machine is drained while a timer's job runs": scenarioOf(700417, [
+    wait(116),
+    ...drain("m2"),
+    wait(10),
+  ]),
 };
 
 export function generateTimers(seed: number, length: number): Scenario {
