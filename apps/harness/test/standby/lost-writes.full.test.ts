@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { RealProcess } from "../../src/index.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
@@ -27,7 +27,8 @@ it.runIf(canRunStandby)(
     const file = join(cluster.root, "alerts");
     const [command, ...enter] = manager.host.enter;
     const args = [...enter, process.execPath, "-e", RECEIVER, file];
-    untilFinished(new RealProcess({ command, args, log: join(cluster.root, "receiver.log") }));
+    const receiver = new RealProcess({ command, args, log: join(cluster.root, "receiver.log") });
+    onTestFinished(() => receiver.kill());
     const sent = (list: string) =>
       (existsSync(file) ? readFileSync(file, "utf8").trim().split("\n") : []).flatMap(
         (line) => JSON.parse(line)[list] ?? [],
