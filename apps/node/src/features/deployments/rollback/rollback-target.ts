@@ -2,6 +2,7 @@ import type { Warning } from "@flotilla/client";
 import { harmless, type Pins } from "@flotilla/client/internal";
 import { isSchedule } from "@flotilla/internal/compose";
 import { repin, type UnitDefinition } from "@flotilla/units/internal";
+import { keepsCrashing } from "../../../state/readiness.js";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
 import {
@@ -86,7 +87,9 @@ export function rollbackTarget(
 
   const selected = spec.services.filter(({ service }) => !unselected.includes(service));
   const hasStopped = selected.some((service) => isStopped(service, units));
-  if (changed.length === 0 && !hasStopped && !scope.data) {
+  // As an `up` does, it waits for a service that keeps crashing, and so reports no false success.
+  const hasCrashing = !isUndo(scope) && selected.some((service) => isCrashing(service, units));
+  if (changed.length === 0 && !hasStopped && !hasCrashing && !scope.data) {
     return { services: [], restores, images, warnings };
   }
 
@@ -125,6 +128,12 @@ export function rollbackTarget(
     warnings,
     ...(scope.isUnattended && { isUnattended: true }),
   };
+}
+
+function isCrashing({ service }: { readonly service: string }, units: Project["units"]): boolean {
+  return units
+    .filter((unit) => unit.service === service && unit.desired === "launched")
+    .some(({ containers }) => containers.some(({ state }) => keepsCrashing(state)));
 }
 
 /** Lists the stopped containers, except those that the failed update has stopped. */
