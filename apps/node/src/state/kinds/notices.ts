@@ -24,7 +24,7 @@ const acceptedFinding = fields({
   at: v.number(),
 });
 
-/** Record kinds for the things that people are told, and for those that they have accepted. */
+/** Record kinds for announced events and accepted findings. */
 export const NOTICE_KINDS = {
   /** By ID. See state/announcements.ts. */
   announcement: {

@@ -29,7 +29,7 @@ it("makes a revision, which a rollback undoes", async () => {
   expect(started(world)).toEqual(["start web@1 v1"]);
 });
 
-it("starts stopped dependencies, unless it is told not to", async () => {
+it("starts stopped dependencies, unless the request excludes them", async () => {
   const world = await startShop();
   await world.deploy({ action: "stop", services: ["db"] });
   const { services } = await world.plan(scale({ web: 2 }, { dependencies: false }));
