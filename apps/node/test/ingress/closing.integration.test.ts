@@ -340,7 +340,7 @@ it.runIf(canWriteToRun)(
   async () => {
     const state = await cluster();
     await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
-    const { port, record, config } = await startProxy(state);
+    const { machineId, port, record, config } = await startProxy(state);
     await waitFor("the routes", () => record()?.routes);
     await state.put("unit", "other.service", publisher(`${port}:80/udp`, `127.0.0.2:${port}:80`));
     await state.put("unit", "proxy.service", publisher(`${port}:80`));
@@ -359,12 +359,17 @@ it.runIf(canWriteToRun)(
     expect(record().problem).toBeUndefined();
     expect(config()).toContain("a.test");
 
-    // The proxy looks for the owner in each pass, and writes its record only if that has changed.
-    const { revision } = state.view;
-    const find = vi.spyOn(PortOwners.prototype, "find");
-    onTestFinished(() => find.mockRestore());
-    await waitFor("another pass", () => find.mock.calls.length > 1);
-    expect(state.view.revision).toBe(revision);
+    // Any change wakes the proxy, which writes its record only if that has changed.
+    const writes = vi.spyOn(state.store, "put");
+    const passes = vi.spyOn(PortOwners.prototype, "findReceiver");
+    for (const otherPort of [1, 2]) {
+      passes.mockClear();
+      await state.put("unit", "other.service", publisher(`${otherPort}:80`));
+      await waitFor("another pass", () => passes.mock.calls.length > 0);
+    }
+    const recordKey = state.keys.of("ingressProxy", machineId);
+    expect(writes.mock.calls.map(([key]) => key)).not.toContain(recordKey);
+
     await state.put("unit", "proxy.service", publisher());
     await waitFor("the end of the problem", () => record().nextStartProblem === undefined);
   },
