@@ -27,3 +27,13 @@ it("reports the settings of a project's record that its declaration lacks", () =
   expect(changes({ services, checkpoints: { keep: 2 } })).toEqual([]);
   expect(changes({ services: [{ unit: "web" }], checkpoints: {} })).toHaveLength(2);
 });
+
+it("allows a machine another capacity than that of the recorder's computer", () => {
+  const observed = (memoryBytes: number, ip: string) => ({
+    store: {},
+    api: { machines: [{ name: "n1", ip, capacity: { memoryBytes } }] },
+  });
+  expect(differences(observed(1, "10.77.0.1"), observed(2, "10.77.0.2"))).toEqual([
+    expect.stringMatching(/^api machines n1#0 ip:/),
+  ]);
+});

@@ -30,6 +30,8 @@ const VOLATILE: RegExp[] = [
   /^api images \S+ units /,
   /^api autoscalers \S+ status /,
   /^api volumes \S+ standby (snapshotAt|lagMs)/,
+  // The daemon measures the computer that runs the test.
+  /^api machines \S+ capacity /,
   // The daemon renews these.
   /^store \/flotilla\/ingress-certificates\//,
   /^api ingress .*\bcertificates? /,
