@@ -9,6 +9,7 @@ import { clusterState, jobFrom, machineOf } from "../state/placement/cluster-sta
 import type { Desired } from "../state/records.js";
 import { contentForInstance } from "../state/rollouts/kept-version.js";
 import { runOf, startsAgain } from "../state/runs/run.js";
+import { isJobAtWork } from "../state/runs/running-jobs.js";
 import { instancesOf } from "../state/units/instances.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
@@ -93,9 +94,10 @@ export function planRoutes(router: Router, options: PlanRoutesOptions): void {
       ),
     };
     const state = { ...clusterState(view, models), strategy };
+    const mayMove = (unit: string): boolean => !isJobAtWork(unit, view, models);
     const plan = {
       units: planned,
-      ...dryRun(state, changes, rebalance?.atMost),
+      ...dryRun(state, changes, rebalance && { ...rebalance, mayMove }),
     };
     const drained = machines.flatMap(({ id, availability }) =>
       availability === "draining" ? id : [],

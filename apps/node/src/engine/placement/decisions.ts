@@ -4,6 +4,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { recordDeparture } from "../../state/placement/departures.js";
 import { encodeRecord } from "../../state/records.js";
 import { interruptRun } from "../../state/runs/interrupted-run.js";
+import { lacksResult } from "../../state/runs/running-jobs.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { unreadableOfMachine, unreadableOfUnit } from "../../state/view/unreadable.js";
 import { GUARDS_MAX, type GuardedWrite, guardedLimits } from "../../state/writes/guarded-writes.js";
@@ -41,7 +42,7 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
   const guardsOf = machineGuards(context);
   for (const action of actions) {
     const { type, unit, machine, reason, after = [] } = action;
-    if (isFrozen(action, view)) {
+    if (isFrozen(action, view) || wouldLoseResult(action, view)) {
       later.add(unit);
       continue;
     }
@@ -79,7 +80,13 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
 
 /** Whether an action is left to a later plan, whatever the other actions are. */
 export function isDeferred(action: Action, view: ClusterView): boolean {
-  return (action.type === "schedule" && view.states.has(action.unit)) || isFrozen(action, view);
+  const isStillLoaded = action.type === "schedule" && view.states.has(action.unit);
+  return isStillLoaded || isFrozen(action, view) || wouldLoseResult(action, view);
+}
+
+/** A job that has just ended stays until its result is recorded, or its next machine would repeat it. */
+function wouldLoseResult({ type, unit }: Action, view: ClusterView): boolean {
+  return type === "unschedule" && lacksResult(unit, view);
 }
 
 /** The plan was made without a record that this version cannot read, so this action may be wrong. */

@@ -68,6 +68,6 @@ it("rebalances last, up to the given number of moves", () => {
   const cluster = state(units, Object.fromEntries(units.map(({ name }) => [name, "m1"])));
   expect(dryRun(cluster, {}).moves).toEqual([]);
   const move = { from: "m1", to: "m2", reason: "rebalanced" };
-  expect(dryRun(cluster, {}, 1).moves).toMatchObject([move]);
-  expect(dryRun(cluster, {}, 9).moves).toMatchObject([move, move]);
+  expect(dryRun(cluster, {}, { atMost: 1 }).moves).toMatchObject([move]);
+  expect(dryRun(cluster, {}, { atMost: 9 }).moves).toMatchObject([move, move]);
 });

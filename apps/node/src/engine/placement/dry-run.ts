@@ -17,13 +17,22 @@ export interface DryRun {
   readonly waiting: readonly { readonly unit: string; readonly reason: string }[];
 }
 
+/** The moves that even out the machines. */
+export interface RebalanceOptions {
+  readonly atMost: number;
+  readonly mayMove?: (unit: string) => boolean;
+}
+
 /**
  * Simulates changes on a copy of the cluster. It applies the pending work first and then the
  * changes, each until the scheduler is idle. Draining machines are emptied completely. Placements
- * that `changes` removes stand for destroyed units. Finally, up to `rebalanced` units move to even
- * out the machines.
+ * that `changes` removes stand for destroyed units. Finally, it rebalances if that is asked for.
  */
-export function dryRun(state: ClusterState, changes: Changes, rebalanced = 0): DryRun {
+export function dryRun(
+  state: ClusterState,
+  changes: Changes,
+  rebalance?: RebalanceOptions,
+): DryRun {
   const scheduler = Scheduler.of(state);
   const places = new Map(state.placements);
   settle(scheduler, places);
@@ -33,8 +42,8 @@ export function dryRun(state: ClusterState, changes: Changes, rebalanced = 0): D
   const globalsBefore = globalsOf(scheduler, machines);
   scheduler.apply(changes);
   const reasons = settle(scheduler, places);
-  if (rebalanced > 0) {
-    carryOut(scheduler.rebalance(rebalanced), scheduler, places, reasons);
+  if (rebalance !== undefined) {
+    carryOut(scheduler.rebalance(rebalance.atMost, rebalance.mayMove), scheduler, places, reasons);
     settle(scheduler, places, reasons);
   }
   const moves: Move[] = [];

@@ -10,7 +10,8 @@ import { rebalance } from "./rebalance.js";
 
 const keys = registryKeys("/flotilla/");
 
-it("moves units off the fullest machine, and returns at once if already balanced", async () => {
+/** Starts a cluster with four units on m2, and 36 on m1. */
+async function startCluster(content: string) {
   const member = await startStore();
   onTestFinished(() => member.stop());
   const store = member.local;
@@ -19,7 +20,6 @@ it("moves units off the fullest machine, and returns at once if already balanced
     const record = { id, ...of, bootId: id, schedulable: true };
     await store.put(keys.machine(id), encodeRecord("machine", record));
   }
-  const content = "[Service]\nExecStart=/bin/sleep 9\n";
   for (let i = 0; i < 40; i++) {
     const unit = `unit-${i}.service`;
     await store.put(keys.unit(unit), encodeRecord("unit", { content, hash: unitHash(content) }));
@@ -32,8 +32,29 @@ it("moves units off the fullest machine, and returns at once if already balanced
   onTestFinished(() => view[Symbol.asyncDispose]());
   await view.reaches(1);
   const models = new UnitModels();
-  const context = { store, keys, view, models, planner: new ClusterPlanner(view, models) };
-  const { signal } = new AbortController();
+  return { store, keys, view, models, planner: new ClusterPlanner(view, models) };
+}
+
+const { signal } = new AbortController();
+
+it("moves no job while it runs", async () => {
+  const content = "[Service]\nType=oneshot\nExecStart=/bin/sleep 9\n";
+  const context = await startCluster(content);
+  const { store, view } = context;
+  const running = { hash: unitHash(content), launched: true, load: "loaded", active: "activating" };
+  const state = { ...running, sub: "start", mainPid: 7, restarts: 0, changedAt: 0 };
+  // The last one has not begun.
+  for (let i = 4; i < 39; i++) {
+    const key = keys.state(`unit-${i}.service`, "m1");
+    await view.reaches((await store.put(key, encodeRecord("state", state))).revision);
+  }
+  const { moves } = await rebalance(100, context, signal);
+  expect(moves.map(({ unit }) => unit)).toEqual(["unit-39.service"]);
+});
+
+it("moves units off the fullest machine, and returns at once if already balanced", async () => {
+  const context = await startCluster("[Service]\nExecStart=/bin/sleep 9\n");
+  const { store, view } = context;
   const { moves } = await rebalance(100, context, signal);
   expect(moves).toHaveLength(16);
   expect(new Set(moves.map(({ from, to }) => `${from} ${to}`))).toEqual(new Set(["m1 m2"]));

@@ -3,6 +3,7 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { managersKnowSuccessors } from "../../state/rollouts/successors.js";
+import { isJobAtWork } from "../../state/runs/running-jobs.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import { nested, outcomes, transactions } from "../../state/writes/guarded-writes.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
@@ -51,21 +52,19 @@ async function preparedMoves(
   context: RebalanceContext,
   signal: AbortSignal,
 ): Promise<readonly Action[]> {
-  const { view, planner } = context;
+  const { view, planner, models } = context;
+  let refused = new Set<string>();
+  const mayMove = (unit: string): boolean => !refused.has(unit) && !isJobAtWork(unit, view, models);
   // Only a leader that knows the records deletes them.
-  if (!managersKnowSuccessors(view)) return planner.current().rebalance(atMost);
+  if (!managersKnowSuccessors(view)) return planner.current().rebalance(atMost, mayMove);
 
   // The last two plans leave out the units that a machine has refused, so that the others can move.
-  let mayMove = (_unit: string): boolean => true;
   for (let plan = 1; plan <= PLANS_MAX; plan++) {
     const actions = planner.current().rebalance(atMost, mayMove);
     const requests = requestsForMoves(actions, "rebalance", context);
     if (successors.areReady(requests)) return actions;
     await successors.prepare(requests, signal);
-    if (plan === PLANS_MAX - 2) {
-      const refused = new Set(successors.refusals.map(({ unit }) => unit));
-      mayMove = (unit) => !refused.has(unit);
-    }
+    if (plan === PLANS_MAX - 2) refused = new Set(successors.refusals.map(({ unit }) => unit));
   }
   return [];
 }

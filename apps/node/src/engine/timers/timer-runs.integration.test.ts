@@ -101,6 +101,8 @@ async function startCluster() {
       const state = { ...own, changedAt: now, ...end, ...done, ...times };
       await write(put(keys.state(JOB, machine()), state));
     },
+    shutDown: (id: string) =>
+      write(put(keys.machine(id), { ...view.machines.get(id).value, schedulable: false })),
     async lose(id: string) {
       await remove(keys.state(JOB, id));
       await remove(keys.machine(id));
@@ -170,6 +172,18 @@ describe("an elapse", () => {
     await report("inactive", { done });
     await pass();
     expect(runOf(view, JOB).type).toBe(expected);
+  });
+
+  it("is not repeated if it ends just as its machine shuts down", async () => {
+    const { pass, report, shutDown, isDueOn } = await startJob(BESIDE_DB, HOURLY);
+    await pass();
+    await pass(60);
+    await report("inactive");
+    await shutDown("m1");
+    await pass();
+    expect(isDueOn("m2")).toBe(false);
+    await pass(60);
+    expect(isDueOn("m2")).toBe(true);
   });
 
   it("is repeated if its machine is lost during the run", async () => {
