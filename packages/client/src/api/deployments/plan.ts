@@ -114,7 +114,10 @@ export interface ProtectionChange {
 
 /** Everything that a deployment changes. */
 export interface DeploymentPlan {
-  /** Equal for equal plans: see {@link PutDeployment.expected}. */
+  /**
+   * Covers what is created, replaced or deleted, and the data that is kept or restored. It does not depend on
+   * which containers run at the moment. See {@link PutDeployment.expected}.
+   */
   readonly digest: string;
   /** Each service comes after those that it waits for. */
   readonly services: readonly ServicePlan[];

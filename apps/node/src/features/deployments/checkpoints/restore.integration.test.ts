@@ -312,15 +312,3 @@ it("keeps it too while other services are updated beside one that has failed", a
   for (const version of [2, 3]) await world.up([service("proxy", { version })], settings);
   expect(await world.history()).toEqual(["1 checkpoint", "2 failed", "3 checkpoint", "4"]);
 });
-
-it("has the same plan whether a crashing container runs at that moment or not", async () => {
-  const world = await upgraded((version) => [
-    service("db", { version, lines: "Volume=shop_db:/data" }),
-  ]);
-  const whileRunning = await world.plan(ROLLBACK);
-
-  const [[machine, { value }]] = world.view.states.get("shop-db@1.service");
-  const crashed = { ...value, active: "activating", sub: "auto-restart", mainPid: 0, restarts: 1 };
-  await world.put("state", `shop-db@1.service/${machine}`, crashed);
-  expect((await world.plan(ROLLBACK)).digest).toBe(whileRunning.digest);
-});

@@ -1,6 +1,6 @@
-import { createHash } from "node:crypto";
 import type { DeploymentPlan, PlannedContainer, ServicePlan } from "@flotilla/client";
 import type { UnitDefinition } from "@flotilla/units/internal";
+import { digestOfChanges } from "./digest.js";
 import type { Gate, Program, Step, Task } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 
@@ -87,15 +87,4 @@ export class ProgramBuilder {
     const digest = digestOfChanges(changes);
     return { plan: { digest, ...changes, settled, warnings: [], ...more }, tasks, files, runs };
   }
-}
-
-/** Identifies the changes that a plan shows, so that a client can confirm exactly those. */
-export function digestOfChanges({
-  services,
-  containers,
-  volumes,
-  restores,
-}: Pick<DeploymentPlan, "services" | "containers" | "volumes" | "restores">): string {
-  const text = JSON.stringify({ services, containers, volumes, restores });
-  return createHash("sha256").update(text).digest("hex").slice(0, 32);
 }

@@ -1,7 +1,6 @@
 // Adds the work on data to a program that is already planned. Tasks refer to each other by index.
-import { createHash } from "node:crypto";
-import type { DeploymentPlan } from "@flotilla/client";
 import type { Checkpoint } from "../../../data/index.js";
+import { withFacts } from "../../plan/digest.js";
 import type { Program, Step, Task } from "../../plan/program.js";
 import { STOP_MS } from "../../plan/program-builder.js";
 
@@ -12,15 +11,6 @@ const NEXT_TASK = 2;
 /** Returns a task that belongs to no service. */
 function plainTask(steps: readonly Step[], more: Partial<Task> = {}): Task {
   return { service: "", action: "none", deadlineMs: STOP_MS, after: [], steps, ...more };
-}
-
-/** Adds facts to a plan, and makes its digest depend on them. */
-export function withFacts(program: Program, facts: Partial<DeploymentPlan>): Program {
-  const hash = createHash("sha256").update(program.plan.digest + JSON.stringify(facts));
-  return {
-    ...program,
-    plan: { ...program.plan, ...facts, digest: hash.digest("hex").slice(0, 32) },
-  };
 }
 
 /**
@@ -82,5 +72,6 @@ export function withDrops(program: Program, dropped: readonly Checkpoint[]): Pro
   tasks.push({ ...last, steps: [drop, ...last.steps] });
 
   const dropsCheckpoints = dropped.map(({ revision }) => revision);
-  return withFacts({ ...program, tasks }, { dropsCheckpoints, settled: false });
+  const plan = { ...program.plan, settled: false };
+  return withFacts({ ...program, plan, tasks }, { dropsCheckpoints });
 }

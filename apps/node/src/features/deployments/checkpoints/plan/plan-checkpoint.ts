@@ -6,6 +6,7 @@ import { workersAmong } from "../../../../state/ordering/stop-order.js";
 import { isServing } from "../../../../state/readiness.js";
 import { type Checkpoint, DataMap, fitQuickly, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
+import { withFacts } from "../../plan/digest.js";
 import { isJob } from "../../plan/is-job.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
@@ -16,7 +17,7 @@ import type { UpdateStop } from "../../plan/update-stop.js";
 import { readWanted } from "../../plan/wanted.js";
 import { withConsequences } from "../../plan/with-consequences.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
-import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
+import { removalOfNew, withDataFirst, withDrops } from "./extend-program.js";
 import { requireKnown } from "./leave-out.js";
 import { describeParts, requireMachines } from "./parts.js";
 import {

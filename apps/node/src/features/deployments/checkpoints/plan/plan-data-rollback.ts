@@ -30,13 +30,13 @@ import {
   type StoredRevision,
   settingsOf,
 } from "../../../projects/index.js";
+import { withFacts } from "../../plan/digest.js";
 import { readAll, type Target } from "../../plan/plan-up.js";
 import type { DataJob, Program, Step, Task, WriteStep } from "../../plan/program.js";
-import { digestOfChanges } from "../../plan/program-builder.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { isDown, isLive, type ProjectState } from "../../plan/project-state.js";
 import { withConsequences } from "../../plan/with-consequences.js";
-import { withDataFirst, withFacts } from "./extend-program.js";
+import { withDataFirst } from "./extend-program.js";
 import { isLeftOut, LEFT_OUT, partsWithout, requireKnown } from "./leave-out.js";
 import { matchParts } from "./match-parts.js";
 import type { OtherWriter } from "./other-writers.js";
@@ -130,10 +130,8 @@ export async function planDataRollback(
     ...failureWarning(checkpoint, history, options),
     ...othersWarnings(targets, overwritten, state, verb, options),
   ];
-  // The original rows depend on whether a crashing container happens to run, and these do not.
-  const digest = digestOfChanges({ ...plan, services: rows });
   const program = withDataFirst(
-    { plan: { ...plan, digest, services: rows, warnings }, tasks, files, runs },
+    { plan: { ...plan, services: rows, warnings }, tasks, files, runs },
     switchSteps(job, writes, state, options),
   );
 

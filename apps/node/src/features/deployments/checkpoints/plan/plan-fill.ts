@@ -4,9 +4,10 @@ import { isWithin } from "@flotilla/internal";
 import type { Checkpoint, Part, Target } from "../../../data/index.js";
 import { declarationOf, type StoredRevision, settingsOf } from "../../../projects/index.js";
 import { anonymousName, listVolumes } from "../../../volumes/index.js";
+import { withFacts } from "../../plan/digest.js";
 import type { DataJob, Program } from "../../plan/program.js";
 import { findCheckpoint } from "./choose.js";
-import { removalOfNew, withDataFirst, withFacts } from "./extend-program.js";
+import { removalOfNew, withDataFirst } from "./extend-program.js";
 import { describeParts, requireMachines } from "./parts.js";
 import {
   describeOmitted,
