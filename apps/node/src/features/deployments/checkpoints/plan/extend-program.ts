@@ -68,10 +68,22 @@ export function withDrops(program: Program, dropped: readonly Checkpoint[]): Pro
   const afterAll = tasks.map((_, index) => ({ task: index, required: true }));
   const last = cleanup ?? plainTask([], { after: afterAll });
 
-  const drop: Step = { type: "drop-checkpoints", ids: dropped.map(({ id }) => id) };
-  tasks.push({ ...last, steps: [drop, ...last.steps] });
+  tasks.push(droppingFirst(last, dropped));
 
   const dropsCheckpoints = dropped.map(({ revision }) => revision);
   const plan = { ...program.plan, settled: false };
   return withFacts({ ...program, plan, tasks }, { dropsCheckpoints });
+}
+
+/** Deletes checkpoints once the data task of {@link withDataFirst} has succeeded, before any service changes. */
+export function withDropsAfterData(program: Program, dropped: readonly Checkpoint[]): Program {
+  const tasks = program.tasks.map((task, index) =>
+    index === NEXT_TASK ? droppingFirst(task, dropped) : task,
+  );
+  return { ...program, tasks };
+}
+
+function droppingFirst(task: Task, dropped: readonly Checkpoint[]): Task {
+  const drop: Step = { type: "drop-checkpoints", ids: dropped.map(({ id }) => id) };
+  return { ...task, steps: [drop, ...task.steps] };
 }

@@ -1,5 +1,5 @@
 import type { CheckpointPlan, Consequence, OmittedData, Warning } from "@flotilla/client";
-import { consequence, harmless } from "@flotilla/client/internal";
+import { consequence, harmless, requested } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
@@ -17,11 +17,12 @@ import type { UpdateStop } from "../../plan/update-stop.js";
 import { readWanted } from "../../plan/wanted.js";
 import { withConsequences } from "../../plan/with-consequences.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
-import { removalOfNew, withDataFirst, withDrops } from "./extend-program.js";
+import { removalOfNew, withDataFirst, withDrops, withDropsAfterData } from "./extend-program.js";
 import { requireKnown } from "./leave-out.js";
 import { describeParts, requireMachines } from "./parts.js";
 import {
   bringsNewImage,
+  CHECKPOINTS_MAX,
   DEFAULT_KEPT_MS,
   expiredCheckpoints,
   replacesPulledImage,
@@ -37,8 +38,6 @@ import {
   selectData,
 } from "./select-data.js";
 
-/** Deployments that fail delete no checkpoint, so their number needs a limit of its own. */
-const CHECKPOINTS_MAX = 20;
 /** How long a plan waits for the machines to measure the data of a default checkpoint. */
 const QUICK_CHECK_MS = 2_000;
 const NO_DATA = "the project has no data to keep";
@@ -115,20 +114,17 @@ export async function withCheckpoint(
   const warned = withWarnings(program, sweepingWarnings(selection));
   if (isDefault) return withDefault(warned, capture, options);
 
-  // The oldest checkpoints are deleted once the deployment has succeeded.
-  const existing = requestedCheckpoints(options.view, project);
-  const extended = withRequired(warned, capture, existing, options);
+  const extended = withRequired(warned, capture, options);
   if (parts.length === 0) return extended;
-  return withDrops(extended, expiredCheckpoints(existing, revisions, keep));
+
+  // The oldest checkpoints are deleted once the deployment has succeeded, and beyond the limit also if it fails.
+  const existing = requestedCheckpoints(options.view, project);
+  const limited = withinLimit(extended, expiredCheckpoints(existing, revisions, CHECKPOINTS_MAX));
+  return withDrops(limited, expiredCheckpoints(existing, revisions, keep));
 }
 
 /** Adds a checkpoint without which the deployment changes nothing. */
-function withRequired(
-  program: Program,
-  capture: Capture,
-  existing: readonly Checkpoint[],
-  options: PlanOptions,
-): Program {
+function withRequired(program: Program, capture: Capture, options: PlanOptions): Program {
   const { state, current, selection } = capture;
   const { verb, revision, parts } = capture.job;
   const omitted = describeOmitted(selection.omitted);
@@ -137,7 +133,6 @@ function withRequired(
 
   // Refuse a checkpoint that could not be taken, or not be restored.
   requireMachines(parts, verb, options, "start that machine first, or deploy with --no-checkpoint");
-  requireBelowLimit(existing, verb);
   const diagnostics = restoreProblems(current, state, options);
   if (diagnostics !== undefined) {
     const message = `cannot ${verb}: revision ${revision} could not be restored from it`;
@@ -238,12 +233,15 @@ function withSkipReason(program: Program, reason: string, omitted: OmittedData[]
   return withFacts(program, { checkpoint: { reason, data: [], omitted } });
 }
 
-function requireBelowLimit(existing: readonly Checkpoint[], verb: string): void {
-  const [oldest] = existing;
-  if (oldest === undefined || existing.length < CHECKPOINTS_MAX) return;
-  throw new NodeError("project-conflict", `cannot ${verb}: it has ${existing.length} already`, {
-    hint: `flotilla compose -p ${oldest.project} rm-checkpoint ${oldest.revision} deletes the oldest`,
-  });
+/** Deletes the checkpoints beyond the limit as soon as the new one exists, and says so. */
+function withinLimit(program: Program, surplus: readonly Checkpoint[]): Program {
+  if (surplus.length === 0) return program;
+  const which = surplus.length === 1 ? "that of revision" : "those of revisions";
+  const revisions = surplus.map(({ revision }) => revision).join(", ");
+  const warning = requested(
+    `warning: a project keeps at most ${CHECKPOINTS_MAX} checkpoints, so the new one replaces ${which} ${revisions}, even if the deployment fails`,
+  );
+  return withWarnings(withDropsAfterData(program, surplus), [warning]);
 }
 
 /** Returns the reasons if no rollback to the revision can be planned. The plan itself is thrown away. */
