@@ -1,5 +1,6 @@
 import type { BackupStatus, VolumeInfo } from "@flotilla/client";
 import type { VNode } from "preact";
+import { isBackupInDoubt } from "../state/exposure.js";
 import { Ago, Badge } from "./basics.js";
 
 interface Props {
@@ -8,7 +9,7 @@ interface Props {
   readonly status: BackupStatus | undefined;
 }
 
-/** The time of a volume's last good backup, and whether a later one has failed. */
+/** The time of a volume's last good backup, and whether a later one or the verification has failed. */
 export function LastBackup({ volume, status }: Props): VNode {
   const item = status?.items.find(({ type, name }) => type === "volume" && name === volume.name);
   if (item === undefined || volume.state === "orphaned") return <Ago time={undefined} />;
@@ -17,7 +18,8 @@ export function LastBackup({ volume, status }: Props): VNode {
     <span title={item.error}>
       {item.lastBackupAt === undefined ? "never" : <Ago time={item.lastBackupAt} />}{" "}
       {item.error !== undefined && <Badge tone="bad" label="failed" />}
-      {item.error === undefined && item.onSameMachine && <Badge tone="busy" label="same machine" />}
+      {item.error === undefined && item.onSameMachine && <Badge tone="busy" label="same machine" />}{" "}
+      {status && isBackupInDoubt(item, status) && <Badge tone="bad" label="verification failed" />}
     </span>
   );
 }

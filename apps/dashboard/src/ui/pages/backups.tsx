@@ -180,12 +180,13 @@ function Name({ item: { name, machineName, units }, volume }: Exposure): VNode {
   );
 }
 
-function Loss({ source, lossMs, tone, item }: Exposure): VNode {
+function Loss({ source, lossMs, tone, item, isInDoubt }: Exposure): VNode {
   return (
     <>
       <Badge tone={tone} label={source ? `the last ${duration(lossMs)}` : "everything"} />
       <div class="muted small">
         {source === "backup" && "after a restore"}
+        {source === "backup" && isInDoubt && "; more if the backup is damaged"}
         {source === "standby" && "after a failover"}
         {source === "standby" && item.lastBackupAt === undefined && "; everything if it is deleted"}
         {source === undefined &&
@@ -195,7 +196,7 @@ function Loss({ source, lossMs, tone, item }: Exposure): VNode {
   );
 }
 
-function LastGood({ item, isOverdue }: Exposure): VNode {
+function LastGood({ item, isOverdue, isInDoubt }: Exposure): VNode {
   const { lastBackupAt, method, reason, error } = item;
   return (
     <>
@@ -203,7 +204,8 @@ function LastGood({ item, isOverdue }: Exposure): VNode {
       {item.bytes !== undefined && `, ${bytes(item.bytes)}`}{" "}
       {(error !== undefined || isOverdue) && (
         <Badge tone="bad" label={error === undefined ? "overdue" : "last attempt failed"} />
-      )}
+      )}{" "}
+      {isInDoubt && <Badge tone="bad" label="verification failed" />}
       <div class="muted small">
         {error
           ? explained(error)

@@ -13,25 +13,37 @@ export interface Exposure {
   /** The copy that loses least. */
   readonly source: "standby" | "backup" | undefined;
   readonly isOverdue: boolean;
+  /** It has a backup, but the repository has failed its last verification. */
+  readonly isInDoubt: boolean;
   readonly tone: Tone;
 }
 
 /** Returns the exposure of all data on machines, the worst first. */
 export function exposuresOf(
-  { items }: BackupStatus,
+  status: BackupStatus,
   volumes: readonly VolumeInfo[],
   now: number,
 ): Exposure[] {
   const inEffect = volumes.filter(({ state }) => state === "ready" || state === "moving");
   const byPlace = new Map(inEffect.map((one) => [`${one.machineName} ${one.name}`, one]));
   const isExcluded = ({ tone }: Exposure): number => Number(tone === "idle");
-  return items
+  return status.items
     .filter(({ type }) => type !== "cluster")
-    .map((item) => exposureOf(item, byPlace.get(`${item.machineName} ${item.name}`), now))
+    .map((item) => exposureOf(item, byPlace.get(`${item.machineName} ${item.name}`), status, now))
     .sort((a, b) => isExcluded(a) - isExcluded(b) || b.lossMs - a.lossMs || 0);
 }
 
-function exposureOf(item: BackupItemStatus, volume: VolumeInfo | undefined, now: number): Exposure {
+/** Tells whether an item's backup may be unreadable. A verification does not say whose data is damaged. */
+export function isBackupInDoubt(item: BackupItemStatus, { verification }: BackupStatus): boolean {
+  return item.lastBackupAt !== undefined && verification.error !== undefined;
+}
+
+function exposureOf(
+  item: BackupItemStatus,
+  volume: VolumeInfo | undefined,
+  status: BackupStatus,
+  now: number,
+): Exposure {
   const { lastBackupAt, nextBackupAt, error, method } = item;
   const isLostToo = lastBackupAt === undefined || item.onSameMachine;
   const backupMs = isLostToo ? Infinity : Math.max(0, now - lastBackupAt);
@@ -43,8 +55,10 @@ function exposureOf(item: BackupItemStatus, volume: VolumeInfo | undefined, now:
     ? volume.standby.state === "current"
     : nextBackupAt !== undefined && !isOverdue && error === undefined;
   const unprotected = method === "none" && !volume?.standby ? "idle" : "bad";
-  const tone = source === undefined ? unprotected : isKeptUp ? "good" : "busy";
-  return { item, volume, lossMs, source, isOverdue, tone };
+  const isInDoubt = isBackupInDoubt(item, status);
+  const isSafe = isKeptUp && !(source === "backup" && isInDoubt);
+  const tone = source === undefined ? unprotected : isSafe ? "good" : "busy";
+  return { item, volume, lossMs, source, isOverdue, isInDoubt, tone };
 }
 
 function standbyLoss(standby: StandbyInfo | undefined): number {

@@ -25,7 +25,8 @@ it("tells each volume's loss from its best usable copy, the worst first", () => 
   const all = Object.entries(cases).map(([name, [item, standby]]) => {
     return { type: "volume", name, machineName: "m", state: "ready", standby, ...item };
   });
-  const exposures = exposuresOf({ items: [{ type: "cluster" }, ...all] }, all, NOW);
+  const status = { items: [{ type: "cluster" }, ...all], verification: {} };
+  const exposures = exposuresOf(status, all, NOW);
   expect(
     exposures.map(({ item, lossMs, source, tone }) => [item.name, lossMs, source, tone]),
   ).toEqual([
@@ -39,6 +40,23 @@ it("tells each volume's loss from its best usable copy, the worst first", () => 
     ["replicated", 3_000, "standby", "good"],
     ["justSaved", 5, "backup", "good"],
     ["excluded", Infinity, undefined, "idle"],
+  ]);
+});
+
+it("relies on no backup after a failed verification", () => {
+  const backedUp = { lastBackupAt: NOW - HOUR, nextBackupAt: NOW + HOUR };
+  const all = [
+    { name: "new" },
+    { name: "saved", ...backedUp },
+    { name: "replicated", ...backedUp, standby: { state: "current", lossMs: 3_000 } },
+  ].map((one) => ({ type: "volume", machineName: "m", state: "ready", ...one }));
+  const status = { items: all, verification: { lastVerifiedAt: 1, error: "it is damaged" } };
+  expect(
+    exposuresOf(status, all, NOW).map(({ item, tone, isInDoubt }) => [item.name, tone, isInDoubt]),
+  ).toEqual([
+    ["new", "bad", false],
+    ["saved", "busy", true],
+    ["replicated", "good", true],
   ]);
 });
 
