@@ -1,6 +1,6 @@
 /** The dialog after an update has failed. */
 import type { DeploymentFailure, DeploymentInfo, DeploymentPlan } from "@flotilla/client";
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
 import { Loaded } from "../components/basics.js";
@@ -20,6 +20,8 @@ export function Failure(props: {
   readonly failure: DeploymentFailure;
   readonly undo: () => void;
   readonly close: () => void;
+  /** Shown below the cause. */
+  readonly children: ComponentChildren;
 }): VNode {
   const { plan, deployment, failure, undo, close } = props;
   const { project } = deployment;
@@ -39,6 +41,7 @@ export function Failure(props: {
           <p key={line}>{explained(line, project)}</p>
         ))}
       </div>
+      {props.children}
       {failure.unit && <LastOutput unit={failure.unit} />}
       <LiveSteps project={project} plan={plan} deployment={deployment} />
       <div class="buttons">

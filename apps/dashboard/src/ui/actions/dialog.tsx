@@ -13,6 +13,7 @@ import { Failure } from "./dialog-failure.js";
 import { type Prepared, Preview } from "./dialog-preview.js";
 import { LiveSteps } from "./dialog-steps.js";
 import { createOnce, type Once } from "./once.js";
+import { PartialFailure } from "./partial-failure.js";
 
 const pending = signal<Action | undefined>(undefined);
 
@@ -101,7 +102,7 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
       close();
     } catch (cause) {
       setError(cause as Error);
-      if (cause instanceof ApiError && cause.consequences.length > 0) {
+      if (cause instanceof ApiError && needsNewPlan(cause)) {
         consent.add(cause.consequences);
         setRefusals(refusals + 1);
       }
@@ -111,18 +112,19 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
     }
   }
 
+  const summary = error instanceof PartialFailure && (
+    <p class="note busy" role="status">
+      {error.summary}
+    </p>
+  );
   if (undo && plan && deployment && failure) {
     const offerUndo = (): void => {
       pending.value = undo;
     };
     return (
-      <Failure
-        plan={plan}
-        deployment={deployment}
-        failure={failure}
-        close={close}
-        undo={offerUndo}
-      />
+      <Failure plan={plan} deployment={deployment} failure={failure} close={close} undo={offerUndo}>
+        {summary}
+      </Failure>
     );
   }
 
@@ -174,6 +176,7 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
       />
       <Loaded query={query}>{(prepared) => <Preview {...prepared} />}</Loaded>
       {error && <ErrorNote error={error} />}
+      {summary}
       <Consequences consent={consent} />
       <div class="buttons">
         <button type="button" onClick={close}>
@@ -189,6 +192,11 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
       </div>
     </form>
   );
+}
+
+function needsNewPlan(error: ApiError): boolean {
+  const isConflict = error.status === 409;
+  return isConflict || error.consequences.length > 0 || error instanceof PartialFailure;
 }
 
 async function prepare(

@@ -1,19 +1,13 @@
 import { expect, it, vi } from "vitest";
 import { dateAndTime } from "../format.js";
 import { checkProject } from "../state/image-checks.js";
-import { runDeployment } from "./deployments.js";
-import { undoAction, updateAction, updateAllAction } from "./image-updates.js";
+import { undoAction, updateAction } from "./image-updates.js";
 import { createOnce } from "./once.js";
 
 vi.mock("../api/http.js", () => ({ ApiError: Error }));
 vi.mock("../state/image-checks.js", () => ({ checkProject: vi.fn(), forgetChecks: vi.fn() }));
 vi.mock("./deployments.js", () => ({
-  planDeployment: async () => ({
-    containers: [],
-    warnings: [],
-    consequences: [{ name: "harm:db", message: "it harms" }],
-  }),
-  runDeployment: vi.fn(async () => undefined),
+  planDeployment: async () => ({ containers: [], warnings: [] }),
 }));
 
 it("keeps the images of a dialog's first successful check", async () => {
@@ -30,18 +24,6 @@ it("keeps the images of a dialog's first successful check", async () => {
   expect(await imageOf([], once)).toBe("first");
   expect(await imageOf(["shop_db"], once)).toBe("first");
   expect(await imageOf([], createOnce())).toBe("second");
-});
-
-it("gives each project of an update only the answers for its own consequences", async () => {
-  const checks = [{ reference: "registry.example/app:1", services: ["db"], latest: "new" }];
-  const action = updateAllAction(new Map(Object.entries({ blog: checks, shop: checks })));
-  const change = await action.prepare(0, [], createOnce());
-  const [blog, shop] = change.consequences;
-  expect([blog.message, shop.message]).toEqual(["blog: it harms", "shop: it harms"]);
-
-  await change.apply({ accept: [shop.name] }, () => undefined);
-  const sent = vi.mocked(runDeployment).mock.calls.map((args) => [args[0], args[3]]);
-  expect(Object.fromEntries(sent)).toEqual({ blog: {}, shop: { accept: ["harm:db"] } });
 });
 
 it("says from which date Undo restores the data of an earlier revision", () => {

@@ -1,22 +1,16 @@
-import type {
-  Consequence,
-  DeploymentInfo,
-  ImageCheck,
-  RollbackRequest,
-  UpdateRequest,
-} from "@flotilla/client";
+import type { DeploymentInfo, ImageCheck, RollbackRequest, UpdateRequest } from "@flotilla/client";
 import { undoOf } from "@flotilla/internal/compose";
 import { ApiError } from "../api/http.js";
-import { count, dateAndTime } from "../format.js";
+import { dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
 import type { Action, Change, NewImage } from "./action.js";
 import { planDeployment, runDeployment } from "./deployments.js";
 import { choicesOf, stepsOf, warningsOf } from "./update-plan.js";
 
-const EXPLANATION =
+export const EXPLANATION: string =
   "The running services get the newest images of their tags. A checkpoint first saves the data, " +
   "so that Undo can restore both.";
-const LEGEND = "Data in the checkpoint";
+export const LEGEND = "Data in the checkpoint";
 
 /** As `flotilla compose update`. */
 export function updateAction(project: string): Action {
@@ -31,60 +25,6 @@ export function updateAction(project: string): Action {
       // The images must not change while the user confirms them.
       const images = await once(() => checkProject(project).then(requireChecked));
       return planUpdate(project, images, leaveOut);
-    },
-  };
-}
-
-/** As `flotilla compose update` for one project after another. The first failure ends it. */
-export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[]>): Action {
-  return {
-    verb: "Update all",
-    subject: count(checks.size, "project"),
-    role: "deploy",
-    explanation: `${EXPLANATION} Keep this tab open: it starts one project after another, and stops if one fails.`,
-    legend: LEGEND,
-    undo: undoAction,
-    async prepare(_amount, declined) {
-      const changes = new Map<string, Change>();
-      for (const [project, images] of checks) {
-        const leaveOut = keysOf(project, declined);
-        changes.set(project, await naming(project, planUpdate(project, images, leaveOut)));
-      }
-      const steps = [...changes].flatMap(([project, { steps = [] }]) =>
-        steps.map((step) => `${project}: ${step}`),
-      );
-      const warnings = [...changes].flatMap(([project, { warnings = [] }]) =>
-        warnings.map((warning) => `${project}: ${warning}`),
-      );
-      const choices = [...changes].flatMap(([project, { choices = [] }]) =>
-        choices.map((choice) => ({
-          ...choice,
-          key: `${project}: ${choice.key}`,
-          label: `${project}: ${choice.label}`,
-        })),
-      );
-      const images = [...changes].flatMap(([project, { images = [] }]) =>
-        images.map((image) => ({
-          ...image,
-          services: image.services.map((service) => `${project}/${service}`),
-        })),
-      );
-      const consequences = [...changes].flatMap(([project, { consequences = [] }]) =>
-        inProject(project, consequences),
-      );
-      return {
-        images,
-        steps,
-        warnings,
-        choices,
-        consequences,
-        async apply({ accept: all = [] }, report) {
-          for (const [project, change] of changes) {
-            const accept = keysOf(project, all);
-            await naming(project, change.apply(accept.length > 0 ? { accept } : {}, report));
-          }
-        },
-      };
     },
   };
 }
@@ -126,7 +66,8 @@ function requireChecked(images: readonly ImageCheck[]): readonly ImageCheck[] {
   return images;
 }
 
-async function planUpdate(
+/** Plans the update of a project to the images that its checks have found. */
+export async function planUpdate(
   project: string,
   images: readonly ImageCheck[],
   leaveOut: readonly string[],
@@ -172,28 +113,4 @@ export function newImageOf(check: ImageCheck): NewImage | undefined {
 
 function keptStep({ services, reason = "its image is up to date" }: ImageCheck): string {
   return `Keep ${services.join(", ")}: ${reason}`;
-}
-
-/** Returns those of all projects' keys that are one project's, without its name. */
-function keysOf(project: string, keys: readonly string[]): string[] {
-  const prefix = `${project}: `;
-  return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
-}
-
-/** Adds the project's name to consequences. Two projects can have one of the same name, and each needs its answer. */
-function inProject(project: string, consequences: readonly Consequence[]): Consequence[] {
-  return consequences.map((each) => ({
-    ...each,
-    name: `${project}: ${each.name}`,
-    message: `${project}: ${each.message}`,
-  }));
-}
-
-/** Adds the project's name to a failure. */
-function naming<T>(project: string, work: Promise<T>): Promise<T> {
-  return work.catch((error: Error) => {
-    const cause = error instanceof ApiError ? error : undefined;
-    const consequences = inProject(project, cause?.consequences ?? []);
-    throw new ApiError(0, `${project}: ${error.message}`, cause?.hint, consequences);
-  });
 }

@@ -2,12 +2,8 @@ import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ActionButtons } from "../../actions/dialog.js";
-import {
-  newImageOf,
-  undoAction,
-  updateAction,
-  updateAllAction,
-} from "../../actions/image-updates.js";
+import { newImageOf, undoAction, updateAction } from "../../actions/image-updates.js";
+import { updateAllAction } from "../../actions/update-all.js";
 import { call } from "../../api/http.js";
 import { IconAction } from "../../components/action-bar.js";
 import {
