@@ -45,18 +45,25 @@ export async function startCheckpointWorld() {
       const isStill = part.method === "copy" ? paused.has(machineId) : paused.size === 2;
       files.set(`${id}/${part.name}`, isStill ? files.get(placeOf(part)) : "torn");
     };
-    const disk = {
-      findKeptJournals: async () => undefined,
-      keepReplacedCopy: async () => [],
-      deleteJournals: async () => {},
+    const space = {
       measure: async ({ parts }) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
+      check: async () => {},
+    };
+    const parts = {
       estimatePause: async () => 0,
       openCopy: async () => undefined,
-      check: async () => {},
       flush: async () => {},
       sync: async () => {},
       copy: capture,
       snapshot: capture,
+      async delete(id) {
+        for (const key of files.keys()) if (key.startsWith(`${id}/`)) files.delete(key);
+      },
+    };
+    const targets = {
+      findKeptJournals: async () => undefined,
+      keepReplacedCopy: async () => [],
+      deleteJournals: async () => {},
       async stage(id, from, { source, name, link }) {
         if (!link) files.set(`${name}@${id}`, files.get(`${from}/${source.name}`));
       },
@@ -75,9 +82,6 @@ export async function startCheckpointWorld() {
         return [];
       },
       drop: async (id, { name }) => void files.delete(`${name}@${id}`),
-      async delete(id) {
-        for (const key of files.keys()) if (key.startsWith(`${id}/`)) files.delete(key);
-      },
     };
     const filters = new Set<(model) => boolean>();
     // A thaw leaves the stopped writers stopped.
@@ -110,7 +114,7 @@ export async function startCheckpointWorld() {
       models,
       machineId,
       layerOf,
-      disk,
+      disk: { space, parts, targets },
       writerStops,
       freeze,
       closing: closing.signal,

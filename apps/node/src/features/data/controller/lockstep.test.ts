@@ -25,7 +25,7 @@ function start(delays = {}) {
   };
   const parts = {
     view,
-    disk: { measure: async () => ({}) },
+    disk: { space: { measure: async () => ({}) } },
     writerStops: { block: () => undefined },
     closing: new AbortController().signal,
   };

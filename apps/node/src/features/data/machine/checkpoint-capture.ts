@@ -36,9 +36,10 @@ export function checkpointCapture(
   const usesReplaced: UnitFilter = (model) => new DataMap(machine).mustRestart(model, replaced);
 
   async function open(part: Part, signal: AbortSignal): Promise<Copy> {
-    if (part.method === "snapshot") return copyInSteps({ copyLast: () => disk.snapshot(id, part) });
-    const live = await disk.openCopy(id, part, signal, targets);
-    return live ?? copyInSteps({ copyLast: () => disk.copy(id, part, signal, targets) });
+    if (part.method === "snapshot")
+      return copyInSteps({ copyLast: () => disk.parts.snapshot(id, part) });
+    const live = await disk.parts.openCopy(id, part, signal, targets);
+    return live ?? copyInSteps({ copyLast: () => disk.parts.copy(id, part, signal, targets) });
   }
 
   return new Capture(machine, {

@@ -53,34 +53,34 @@ function open() {
 it("refuses a checkpoint whose rollback would not fit", async () => {
   const { disk, part } = open();
   leaveRoomFor(1);
-  await expect(disk.measure({ parts: [part] }, signal)).rejects.toThrow(
+  await expect(disk.space.measure({ parts: [part] }, signal)).rejects.toThrow(
     "for the checkpoint and its rollback",
   );
   leaveRoomFor(2);
-  await disk.measure({ parts: [part] }, signal);
+  await disk.space.measure({ parts: [part] }, signal);
 });
 
 it("needs room for one more copy in a rollback, and does not measure the data that it replaces", async () => {
   const { disk, part } = open();
-  await disk.check({ parts: [], staged: { from: ID, targets: [] } }, signal);
-  await disk.copy(ID, part, signal);
+  await disk.space.check({ parts: [], staged: { from: ID, targets: [] } }, signal);
+  await disk.parts.copy(ID, part, signal);
   const source = { ...part, sizeBytes: DATA_BYTES };
   const staged = { from: ID, targets: [{ source, name: part.name, inPlace: part }] };
   leaveRoomFor(0);
-  await expect(disk.check({ parts: [part], staged }, signal)).rejects.toThrow("MiB are free");
+  await expect(disk.space.check({ parts: [part], staged }, signal)).rejects.toThrow("MiB are free");
   leaveRoomFor(1);
-  expect(await disk.check({ parts: [part], staged }, signal)).toEqual({});
+  expect(await disk.space.check({ parts: [part], staged }, signal)).toEqual({});
 });
 
 it("leaves a spared path as it is, and restores the rest", async () => {
   const { disk, part } = open();
   const media = join(part.path, "media");
   mkdirSync(media);
-  await disk.copy(ID, part, signal);
+  await disk.parts.copy(ID, part, signal);
   for (const path of [part.path, media]) writeFileSync(join(path, "new"), "");
   const target = { source: part, name: part.name, inPlace: part, spared: [media] };
-  await disk.stage("next", ID, target, signal);
-  await disk.install("next", target, signal);
+  await disk.targets.stage("next", ID, target, signal);
+  await disk.targets.install("next", target, signal);
   expect(readdirSync(part.path, { recursive: true }).sort()).toEqual([
     "file",
     "media",
@@ -93,9 +93,9 @@ it("fills a volume from a path inside a part, but not through a link that leaves
   mkdirSync(join(part.path, "db"));
   writeFileSync(join(part.path, "db/table"), "");
   symlinkSync(root, join(part.path, "link"));
-  await disk.copy(ID, part, signal);
+  await disk.parts.copy(ID, part, signal);
   const fill = (subpath) =>
-    disk.stage("next", ID, { source: part, name: subpath, subpath }, signal);
+    disk.targets.stage("next", ID, { source: part, name: subpath, subpath }, signal);
   await fill("db");
   expect(readdirSync(join(root, "db"))).toEqual(["table"]);
   await expect(fill("link")).rejects.toThrow("a link that leaves the checkpoint");
@@ -107,14 +107,14 @@ it("can undo the rollback of a single file", { timeout: 60_000 }, async () => {
   const part = { ...directory, name: path, path };
   const target = { source: part, name: path, inPlace: part };
   const rollBack = async (id, from) => {
-    await disk.copy(id, part, signal, [target]);
-    await disk.stage(id, from, target, signal);
-    await disk.install(id, target, signal);
+    await disk.parts.copy(id, part, signal, [target]);
+    await disk.targets.stage(id, from, target, signal);
+    await disk.targets.install(id, target, signal);
     return readFileSync(path, "utf8");
   };
   leaveRoomFor(1);
   writeFileSync(path, "before");
-  await disk.copy("first", part, signal);
+  await disk.parts.copy("first", part, signal);
   writeFileSync(path, "after");
   expect(await rollBack("second", "first")).toBe("before");
   expect(await rollBack("third", "second")).toBe("after");

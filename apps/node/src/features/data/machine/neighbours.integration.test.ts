@@ -28,17 +28,17 @@ async function stageRollback({ name = "library", hasOwnDisk = false, before = ":
   const path = join(root, name);
   const part = { name: path, path, machine: "m1", method: "copy", pause: "stop" };
   const target = { source: part, name: path, inPlace: part };
-  await disk.copy("first", part, signal);
+  await disk.parts.copy("first", part, signal);
   sh(`echo later | tee library/index library/album/b; ln -s index library/link; ${before}`);
-  await disk.copy("undo", part, signal, [target]);
-  await disk.stage("undo", "first", target, signal);
+  await disk.parts.copy("undo", part, signal, [target]);
+  await disk.targets.stage("undo", "first", target, signal);
 
   return {
     root,
     sh,
     /** Installs the files, and returns the relative paths that keep others. */
     async install() {
-      const kept = await disk.install("undo", target, signal, undefined, part);
+      const kept = await disk.targets.install("undo", target, signal, undefined, part);
       return kept.map((one) => one.slice(root.length + 1));
     },
     /** Lists the lines of all files below a path. */

@@ -39,12 +39,12 @@ it.for([
     const disk = new CheckpointDisk(local, root, () => []);
     const id = newCopyId();
     const part = { ...copy, machine: "m1", method, pause: "stop" };
-    await disk.flush([part]);
-    await (isSnapshot ? disk.snapshot(id, part) : disk.copy(id, part, signal));
+    await disk.parts.flush([part]);
+    await (isSnapshot ? disk.parts.snapshot(id, part) : disk.parts.copy(id, part, signal));
     sh(write);
 
-    const kept = await disk.keepReplacedCopy(id, part, signal);
-    expect(await disk.keepReplacedCopy(id, part, signal)).toEqual(kept);
+    const kept = await disk.targets.keepReplacedCopy(id, part, signal);
+    expect(await disk.targets.keepReplacedCopy(id, part, signal)).toEqual(kept);
     await volumes.delete(copy);
     expect(kept).toHaveLength(Math.min(1, expected.length));
     expect(kept.flatMap((path) => readdirSync(path, { recursive: true })).sort()).toEqual(expected);

@@ -73,10 +73,10 @@ export class Sessions {
   ): Promise<Report> {
     const record = this.#ownShare(whole);
     if (operation === "check") {
-      return { sizes: await this.#options.disk.check(record, signal) };
+      return { sizes: await this.#options.disk.space.check(record, signal) };
     }
     if (operation === "estimate") {
-      return { pausedMs: await this.#options.disk.estimatePause(record.parts, signal) };
+      return { pausedMs: await this.#options.disk.parts.estimatePause(record.parts, signal) };
     }
     if (operation === "settle") return this.#settling.run(() => this.#settle(id, record));
 
@@ -109,7 +109,13 @@ export class Sessions {
     if (this.#settled.includes(id)) throw interrupted();
     const abort = new AbortController();
     const either = AbortSignal.any([signal, abort.signal]);
-    const work = this.#options.disk.stageFrom(id, target, source(either), record.restore, either);
+    const work = this.#options.disk.targets.stageFrom(
+      id,
+      target,
+      source(either),
+      record.restore,
+      either,
+    );
     const filling = { id, abort, work: work.catch(() => undefined) };
     this.#filling.add(filling);
     await work.finally(() => this.#filling.delete(filling));
@@ -168,7 +174,7 @@ export class Sessions {
     const { capture } = session;
     switch (operation) {
       case "prepare":
-        return restore ? {} : { sizes: await disk.measure(record, signal) };
+        return restore ? {} : { sizes: await disk.space.measure(record, signal) };
       case "quiesce": {
         const isAwaited: UnitFilter = (model) => isBatchOrOneOff(model) && capture.stops(model);
         session.jobBlock ??= writerStops.block(isAwaited, restore ? REPLACING : PAUSED);
@@ -186,7 +192,7 @@ export class Sessions {
         if (restore) await view.refresh({ signal });
         const stop = await capture.stop();
         // Publish the stops, or a deployment or a restore would take a stopped writer for a failed or ready one.
-        await Promise.all([disk.flush(parts), stop && writerStops.published()]);
+        await Promise.all([disk.parts.flush(parts), stop && writerStops.published()]);
         return {};
       }
       case "freeze":
@@ -198,12 +204,13 @@ export class Sessions {
       case "copy":
         await capture.copyLast();
         await capture.finish();
-        if (parts.some(({ method }) => method === "copy")) await disk.sync(signal);
+        if (parts.some(({ method }) => method === "copy")) await disk.parts.sync(signal);
         await resume(session);
         return { pausedMs: Math.ceil(capture.pausedMs) };
       default:
         // Only `stage` is left.
-        for (const target of staged.targets) await disk.stage(id, staged.from, target, signal);
+        for (const target of staged.targets)
+          await disk.targets.stage(id, staged.from, target, signal);
         return {};
     }
   }
@@ -231,25 +238,25 @@ export class Sessions {
         if (kept !== undefined) journals[target.name] = kept;
         // A checkpoint that is being deleted accounts for no file.
         const captured = parts.find(({ name }) => state === "ready" && name === target.name);
-        const paths = await disk.install(id, target, closing, restore, captured);
+        const paths = await disk.targets.install(id, target, closing, restore, captured);
         if (paths.length > 0) log.info({ data: target.name, paths }, "kept replaced files");
         earlier[target.name] = paths;
       } else {
-        await disk.drop(id, target, closing, restore);
+        await disk.targets.drop(id, target, closing, restore);
       }
     }
 
     // This may read many files, so it follows the installations that units wait for.
     for (const part of state === "ready" ? replacedCopies({ parts, staged }) : []) {
-      const paths = await disk.keepReplacedCopy(id, part, closing);
+      const paths = await disk.targets.keepReplacedCopy(id, part, closing);
       if (paths.length > 0) log.info({ data: part.name, paths }, "kept replaced files");
       earlier[part.name] = paths;
     }
 
     if (state === "discarded") {
       // Journals go with the checkpoint that has their databases. Otherwise those stay on the disk.
-      if (parts.length > 0 && !staged?.committed) await disk.deleteJournals(id, closing);
-      await disk.delete(id, parts, closing);
+      if (parts.length > 0 && !staged?.committed) await disk.targets.deleteJournals(id, closing);
+      await disk.parts.delete(id, parts, closing);
     }
     return { earlier, journals };
   }
@@ -262,9 +269,10 @@ export class Sessions {
   ): Promise<string | undefined> {
     const { disk, log, closing } = this.#options;
     const journals = await this.#staleJournals(id, target);
-    if (journals.length > 0) await disk.keepJournals(id, target, journals, closing, restore);
+    if (journals.length > 0)
+      await disk.targets.keepJournals(id, target, journals, closing, restore);
 
-    const path = await disk.findKeptJournals(id, target);
+    const path = await disk.targets.findKeptJournals(id, target);
     if (path) log.warn({ data: target.name, path }, "kept the SQLite journals of replaced data");
     return path;
   }

@@ -152,7 +152,7 @@ describe.runIf(canRun)("checkpoints that share files", () => {
     // A power loss can keep the listing and the sizes of an attempt, but not its content.
     await ask(B, recordOf("taking"), "check");
     {
-      await using copy = await disk.openCopy(B, part, signal);
+      await using copy = await disk.parts.openCopy(B, part, signal);
       await copy.catchUp();
       await copy.copyLast();
       await copy.finish();
