@@ -62,7 +62,7 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
-      harnessTests("compatibility/paths-upgrade folders/paths"),
+      harnessTests("compatibility/paths-upgrade compatibility/samples folders/paths"),
       harnessTests("migrate compatibility/moved-server-upgrade"),
       harnessTests(
         "simulation windows compatibility/up compatibility/data ingress/compose packages/deploy",
@@ -77,7 +77,7 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
-      harnessTests("compatibility/data simulation"),
+      harnessTests("compatibility/data compatibility/folders simulation"),
       harnessTests("compatibility/paths-upgrade compose/local-paths"),
     ],
   },

@@ -128,6 +128,14 @@ function unitFilesOf({ containers, ofPod, settings }) {
   return files;
 }
 
+/** Returns the files of a seed's folder, by path. `ROOT/shop` in them stands for the folder. */
+export function generatedFiles(seed: number): Record<string, string> {
+  const random = randomOf(seed);
+  const application = applicationOf(random);
+  edit(random, application);
+  return { ...application.contents, ...unitFilesOf(application) };
+}
+
 /** Writes files below `root`/shop, with the same modes and times in every run. */
 function writeFiles(root: string, files: Record<string, string>): string {
   const directory = join(root, "shop");

@@ -1,14 +1,12 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PATIENCE, waitFor } from "@flotilla/test-support";
-import { expect, it, onTestFinished } from "vitest";
-import { REPOSITORY } from "../../src/cluster/executables.js";
+import { PATIENCE } from "@flotilla/test-support";
+import { expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { writeFolder } from "../folders/support.js";
-import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { hasRelease, releasedBuild } from "./release.js";
+import { BUSYBOX, canRunNetworkCluster } from "../network/cluster.js";
+import { hasRelease } from "./release.js";
+import { deployedOn, startReleasedMachine } from "./released-machine.js";
 
 const FILES = {
   "site.conf": "site\n",
@@ -49,15 +47,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
   "replaces nothing when the projects and folders of the last release are deployed again unchanged",
   { timeout: 900_000 * PATIENCE },
   async () => {
-    const release = join(await releasedBuild(), "bin");
-    const released = `"${process.execPath}" "${release}/flotilla"`;
-    const directory = mkdtempSync(join(tmpdir(), "flotilla-upgrade-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    const bin = join(directory, "bin");
-    symlinkSync(release, bin);
-    const cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--ingress=false"] });
-    onTestFinished(() => cluster[Symbol.asyncDispose]());
-    await cluster.loadBusybox();
+    const { cluster, released, update } = await startReleasedMachine();
 
     // The machine uses its paths in place, and another computer sends them.
     const places = ["local", "remote"].map((name) => {
@@ -79,26 +69,13 @@ it.runIf(hasRelease && canRunNetworkCluster)(
       return printed.map((text) => text.replaceAll(/;.*/g, ""));
     }
 
-    async function deployed() {
-      const names = (await cluster.api.units()).map(({ name }) => name).sort();
-      const units = await Promise.all(names.map((name) => cluster.api.unit(name)));
-      return units.map(({ name, content, states }) => ({ name, content, pid: states[0]?.mainPid }));
-    }
-
     const printed = await deployAll(released);
-    const before = await deployed();
-    expect(before.filter(({ name, pid }) => pid && !name.includes("-pod"))).toHaveLength(6);
+    const before = await deployedOn(cluster);
+    expect(before.processes.filter((one) => !one.includes("-pod"))).toHaveLength(6);
     expect(printed.join()).toMatch(/used in place.*pinned on.*uploaded, unchanged/s);
 
-    rmSync(bin);
-    symlinkSync(join(REPOSITORY, "bin"), bin);
-    await cluster.machines[0].restartDaemon("SIGUSR2");
-    await waitFor("the adopted containers", async () => {
-      expect(await deployed()).toEqual(before);
-      return true;
-    });
-
+    await update();
     expect(await deployAll("flotilla")).toEqual(printed);
-    expect(await deployed()).toEqual(before);
+    expect(await deployedOn(cluster)).toEqual(before);
   },
 );
