@@ -59,7 +59,7 @@ describe.runIf(canRunNetworkCluster)("a project that CI deploys", { timeout: 400
     const colleague = shellProject(cluster, "demo", DEMO, filesOf("development"));
     await colleague.ok("flotilla compose run --rm web true");
     const facts = "cat /run/secrets/password; wc -l </data/starts";
-    const output = await ci.ok(`flotilla compose exec -T db sh -c '${facts}'`);
+    const output = await colleague.ok(`flotilla compose exec -T db sh -c '${facts}'`);
     expect(output).toBe("production-password\n1\n");
   });
 

@@ -10,13 +10,14 @@ import { request, served } from "./requests.js";
 
 const SITE = "http://shop.test";
 
-/** Stands for one version of a container. Returns the file of its unit. */
-async function version(text: string, host = "shop.test", machine = "n1"): Promise<string> {
+/** Stands for one version of a container. `content` is the file of its unit. */
+async function version(text: string, host = "shop.test", machine = "n1") {
   const backend = createServer((_, response) => response.end(text)).listen(0, "127.0.0.1");
   await once(backend, "listening");
   onTestFinished(() => void backend.close());
   const ingress = `Ingress=${host} ${backend.address().port} tls=off`;
-  return `[Service]\nExecStart=/bin/sleep 1000\n[X-Flotilla]\nMachine=${machine}\n${ingress}\n`;
+  const content = `[Service]\nExecStart=/bin/sleep 1000\n[X-Flotilla]\nMachine=${machine}\n${ingress}\n`;
+  return { content, backend };
 }
 
 /** Starts a manager that runs the site, and a worker whose proxy serves it. */
@@ -29,7 +30,8 @@ async function startSite() {
   const worker = await site.local("n2", "--machine-ttl=10", ...listen);
   await manager.init();
   await worker.join((await manager.api.membership.createJoinToken({ role: "worker" })).token);
-  await manager.api.put("web.service", { content: await version("1"), desired: "launched" });
+  const first = await version("1");
+  await manager.api.put("web.service", { content: first.content, desired: "launched" });
   await served(proxy, SITE);
 
   async function loseDaemon(signal: string) {
@@ -41,20 +43,23 @@ async function startSite() {
   }
   async function deploy(text: string) {
     await manager.api.destroy("web.service");
-    await manager.api.put("web.service", { content: await version(text), desired: "launched" });
+    const { content } = await version(text);
+    await manager.api.put("web.service", { content, desired: "launched" });
   }
-  return { proxy, manager, worker, loseDaemon, deploy };
+  return { proxy, manager, worker, firstBackend: first.backend, loseDaemon, deploy };
 }
 
 it.runIf(canRunIngress).each(["SIGKILL", "SIGSTOP"])(
   "refuses connections once the backends are stale after %s, until the daemon returns",
   async (signal) => {
-    const { proxy, worker, loseDaemon, deploy } = await startSite();
+    const { proxy, worker, firstBackend, loseDaemon, deploy } = await startSite();
     await loseDaemon(signal);
     await deploy("2");
+    firstBackend.close().closeAllConnections();
     await waitFor("a refusal", async () => {
-      const { code } = await request(proxy, SITE).catch((error) => error);
-      return code === "ECONNREFUSED";
+      const { status, code } = await request(proxy, SITE).catch((error) => error);
+      expect(status ?? code).toBe("ECONNREFUSED");
+      return true;
     });
 
     if (signal === "SIGKILL") worker.start();
@@ -65,7 +70,7 @@ it.runIf(canRunIngress).each(["SIGKILL", "SIGSTOP"])(
 
 it.runIf(canRunIngress)("keeps serving until then, and a site of its own for ever", async () => {
   const { proxy, manager, worker, loseDaemon, deploy } = await startSite();
-  const content = await version("own", "own.test", "n2");
+  const { content } = await version("own", "own.test", "n2");
   await manager.api.put("own.service", { content, desired: "launched" });
   await served(proxy, "http://own.test");
   const { pid } = worker.daemon;

@@ -43,6 +43,11 @@ it.runIf(canRunStandby)(
     await untilRunIn(manager.api, "db", "echo 1 >/data/rows; sync", SLOWLY);
     await shippedTo(cluster, manager, manager);
     await worker.powerOff();
+    const hasFailedOver = async () =>
+      (await manager.api.states()).some(
+        ({ name, machine, mainPid }) => name === "db.service" && machine === manager.id && mainPid,
+      );
+    await waitFor("the failover", hasFailedOver, SLOWLY);
 
     const isLoss = ({ code }) => code === "volume-writes-lost";
     await waitFor("the alert", () => sent("firing").some(isLoss), SLOWLY);
