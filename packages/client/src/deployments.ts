@@ -9,6 +9,7 @@ import type {
   KillRequest,
   PinnedService,
   PostAllowedMachines,
+  PostDestroy,
   PostHomes,
   PostPin,
   PostPreparation,
@@ -109,6 +110,12 @@ export class DeploymentClient {
   oneOff(name: string, body: PostOneOff, options: CallOptions = {}): Promise<OneOffUnit> {
     const input = { ...options, parameters: { name }, body };
     return call(this.#connection, "POST /flotilla/v1/deployments/:name/one-off", input);
+  }
+
+  /** Removes a project's units in one deployment, and returns those that are gone. Remove the others singly. */
+  destroy(name: string, body: PostDestroy, options: CallOptions = {}): Promise<string[]> {
+    const input = { ...options, parameters: { name }, body, timeoutMs: SUBMIT_MS };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/destroy", input);
   }
 
   /** Sends a signal to a project's containers, even during a deployment. */

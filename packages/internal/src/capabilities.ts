@@ -28,7 +28,7 @@ export const CAPABILITIES = {
   "container-hooks": "units",
   /** Runs containers. */
   containers: "units",
-  /** As a manager, scales, promotes and runs one-off containers from a project's deployed revision. */
+  /** As a manager, derives scaling, removals, promotions and one-off containers from a project's revision. */
   "deployed-revisions": "nothing",
   /** Runs its containers in a Docker Engine. */
   "docker-engine": "nothing",

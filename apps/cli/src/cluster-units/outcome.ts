@@ -45,12 +45,14 @@ export async function withOutcomes(
   run: (context: UnitContext) => Promise<void>,
 ): Promise<void> {
   await using outcomes = context.output.outcomes<UnitOutcome>();
-  const failures: unknown[] = [];
+  const reported: unknown[] = [];
   try {
-    await run({ ...context, outcomes, failures });
+    await run({ ...context, outcomes, failures: reported });
   } catch (error) {
-    failures.push(error);
+    reported.push(error);
   }
+  // The units of one request share its error.
+  const failures = [...new Set(reported)];
   // The last error other than a timeout sets the exit code. Without one, index -1 selects the last
   // error.
   const [last] = failures.splice(failures.findLastIndex(isDefinite), 1);

@@ -86,7 +86,8 @@ export async function withoutPodContainers(
   return args.filter((arg) => !units.some(({ name }) => name === nameOf(arg)));
 }
 
-function nameOf(arg: string): string {
+/** Returns the unit that an argument names, or the argument itself if it is not valid. */
+export function nameOf(arg: string): string {
   try {
     return unitArgument(arg).name.name;
   } catch {

@@ -5,6 +5,7 @@ import { withoutPodContainers } from "../cluster-units/pod-arguments.js";
 import { poll, shareBefore, type WaitOptions } from "../cluster-units/wait.js";
 import { confirmStop, type StoppedUnit } from "./confirm-stop.js";
 import { failUnknown } from "./desire.js";
+import { projectRemover } from "./project-removals.js";
 
 /**
  * `flotilla destroy`: removes units and waits until no machine has them.
@@ -19,7 +20,10 @@ export async function destroy(
   if (args.length === 0) return;
   const whole = await withoutPodContainers(context.api, args);
   const known = new Map((await context.api.units()).map((unit) => [unit.name, unit]));
-  const removed = await attemptAll(context, whole, (own, { name: { name } }) => remove(own, name));
+  const removeWithProject = projectRemover(context, whole, known);
+  const removed = await attemptAll(context, whole, async (own, { name: { name } }) =>
+    (await removeWithProject(name)) ? name : remove(own, name),
+  );
   await reportRemovals(
     context,
     removed.map((name) => known.get(name) ?? { name }),

@@ -266,6 +266,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     body: { unit: `${p}-web@.service`, content: webOf(p) },
     fails: "project-conflict",
   }),
+  "POST /deployments/:name/destroy": project({ body: { units: [] } }),
   "POST /deployments/:name/kill": project({ body: { services: ["web"], signal: "SIGCONT" } }),
   "PUT /deployments/:name/:id/turn": project({ id: TURN, body: { ageMs: 0 }, shows: "isNext" }),
   "DELETE /deployments/:name/:id/turn": project({ id: TURN }),

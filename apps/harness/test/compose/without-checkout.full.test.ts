@@ -84,6 +84,15 @@ describe.runIf(canRunNetworkCluster)("a project that CI deploys", { timeout: 400
     expect(counts.map(({ replicas }) => replicas)).toEqual([3, 2, 1]);
   });
 
+  it("undoes a destroy of several units with one rollback", async () => {
+    const replicas = async () =>
+      (await cluster.api.units()).filter(({ name }) => /^demo-web@\d/.test(name)).length;
+    await elsewhere("flotilla compose -p demo scale web=3; flotilla destroy 'demo-web@[23]'");
+    expect(await replicas()).toBe(1);
+    await elsewhere("flotilla compose -p demo rollback");
+    expect(await replicas()).toBe(3);
+  });
+
   it("gets staging's image with one grant, and keeps it once staging is gone", async () => {
     const staging = shellProject(cluster, "staging", DEMO, filesOf("tested"), { isLimited: true });
     await staging.ok("flotilla compose up");

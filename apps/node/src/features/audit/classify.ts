@@ -55,6 +55,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/units/:name/reattach": "reattach",
   "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
+  "POST /flotilla/v1/deployments/:name/destroy": "destroy",
   "POST /flotilla/v1/deployments/:name/kill": "kill",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
   "GET /flotilla/v1/projects/:name/source": "checkout",

@@ -279,6 +279,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
         writer,
         deployments,
         reader,
+        resolvers,
       });
       if (engine) addControllers(engine, deployer(resolvers));
     },

@@ -16,6 +16,7 @@ import { streamProgress } from "./api/progress-stream.js";
 import { asRollback, untilWritten } from "./api/project-rollback.js";
 import {
   AllowedMachinesSchema,
+  DestroySchema,
   HomesSchema,
   ImageCheckSchema,
   KillSchema,
@@ -27,6 +28,7 @@ import {
   SubmissionSchema,
   TurnSchema,
 } from "./api/schemas.js";
+import { deployRemovals } from "./api/unit-commands.js";
 import { type KillOptions, killContainers } from "./controller/kill.js";
 import { oneOffOf } from "./derived/one-off.js";
 import { allowedMachines } from "./plan/allowed-machines.js";
@@ -36,7 +38,7 @@ import type { StoredDeployment } from "./queue/deployment-log.js";
 import { checkImages } from "./update/check-images.js";
 
 type RouteOptions = KillOptions &
-  Pick<DeployerOptions, "store" | "deployments" | "imageTags" | "revisions">;
+  Pick<DeployerOptions, "store" | "deployments" | "imageTags" | "revisions" | "resolvers">;
 
 /** Has a manager answer, because workers do not follow the records of deployments. */
 const MANAGER = { manager: true };
@@ -126,6 +128,13 @@ function submissionRoutes(router: Router, deployer: Deployer, options: RouteOpti
       const hasEnded = (): boolean => !isActiveDeployment(deployments.get(project, id).record);
       await waitUntil(view, limited(call.signal, LONG_POLL_MS), hasEnded).catch(() => undefined);
       sendJson(call.response, 200, info(deployments.get(project, id)));
+    })
+    .on("POST /flotilla/v1/deployments/:name/destroy", async (call) => {
+      const { units, accept = [] } = checked(DestroySchema, await readJson(call.request));
+      await view.refresh();
+      const command = { caller: call.caller, signal: call.signal, accept };
+      const gone = await deployRemovals(nameOf(call), units, command, { ...options, deployer });
+      sendJson(call.response, 200, gone);
     })
     .on("POST /flotilla/v1/projects/:name/rollback", async (call) => {
       const { accept = [], ...body } = checked(RollbackSchema, await readJson(call.request));

@@ -28,6 +28,11 @@ export interface PinnedService {
   readonly machine: string;
 }
 
+/** Removes units of a project. */
+export interface PostDestroy extends Acceptance {
+  readonly units: readonly string[];
+}
+
 /** Sends a signal to containers. */
 export interface KillRequest extends ServiceSelection {
   /** Such as `SIGHUP`. With `SIGKILL`, the containers and their schedules are stopped too. */
@@ -144,6 +149,15 @@ export interface DeploymentRoutes {
     role: "deploy";
     takes: PostPin;
     gives: PinnedService;
+  };
+  /**
+   * Removes units in one deployment, and returns those that are gone. It leaves units that the project's
+   * revision does not count, such as autoscaled replicas. Remove those singly.
+   */
+  "POST /flotilla/v1/deployments/:name/destroy": {
+    role: "deploy";
+    takes: PostDestroy;
+    gives: string[];
   };
   /** Signals containers at once, even during a deployment. */
   "POST /flotilla/v1/deployments/:name/kill": {

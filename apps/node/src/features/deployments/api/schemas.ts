@@ -2,6 +2,7 @@ import type {
   DeploymentRequest,
   KillRequest,
   PostAllowedMachines,
+  PostDestroy,
   PostHomes,
   PostImageCheck,
   PostOneOff,
@@ -300,6 +301,12 @@ export const KillSchema: v.GenericSchema<unknown, KillRequest> = v.strictObject(
     v.string(),
     v.check((name) => parseSignal(name) === name, "must be a signal such as SIGTERM"),
   ),
+});
+
+/** The body that removes units. */
+export const DestroySchema: v.GenericSchema<unknown, PostDestroy> = v.strictObject({
+  units: v.array(unit),
+  accept: AcceptSchema,
 });
 
 /** The body that takes a place in the queue. */

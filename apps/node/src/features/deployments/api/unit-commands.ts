@@ -2,12 +2,17 @@
 
 import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client/internal";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { DeployedChange, UnitChange, UnitCommand } from "../../../api/unit-changes.js";
 import { NodeError } from "../../../errors.js";
 import { limited } from "../../../limited.js";
+import { factsOf } from "../../../state/units/definitions.js";
+import { consequencesOf, type UnitResolver } from "../../../state/units/unit-resolver.js";
 import { waitUntil } from "../../volumes/index.js";
 import type { Deployer, Submitted } from "../accept/deployer.js";
 import type { DeployerOptions } from "../accept/parts.js";
+import { removalAsUp } from "../derived/removal.js";
+import { storedServices, unitsOf } from "../derived/stored-services.js";
 import { changeAsUp, type ProjectChange } from "../derived/unit-change.js";
 import { untilWritten } from "./project-rollback.js";
 
@@ -15,6 +20,12 @@ import { untilWritten } from "./project-rollback.js";
 export interface UnitCommandOptions
   extends Pick<DeployerOptions, "view" | "models" | "ownership" | "deployments"> {
   readonly deployer: Deployer;
+}
+
+/** A request that is made from the deployed services, with the consequences that its command accepts. */
+interface Derived {
+  readonly request: ProjectChange["request"];
+  readonly accept: readonly string[];
 }
 
 /** The wait for the project's other deployments, and then that for its own. Clients wait for 5 minutes. */
@@ -33,7 +44,12 @@ export async function deployUnitChange(
   // The route refuses a limited caller's file that names another project.
   if (project === undefined || (command.caller.project ?? project) !== project) return undefined;
 
-  const submitted = await submitInTurn(project, change, command, options);
+  const submitted = await submitInTurn(project, command, options, async () => {
+    const derived = changeAsUp(change, options);
+    if (derived?.project !== project) return undefined;
+    const accept = await acceptedBy(change, derived, command, options);
+    return { request: derived.request, accept };
+  });
   if (submitted === undefined) return undefined;
 
   const steps = submitted.program.tasks.flatMap((task) => task.steps);
@@ -46,12 +62,47 @@ export async function deployUnitChange(
   return { warnings: submitted.stored.record.warnings, hasRollout };
 }
 
-/** Resolves to undefined if the deployments ahead have left nothing to deploy. */
+/**
+ * Removes units of a project in one deployment, so that one rollback restores them all. Resolves to those
+ * that are gone. It leaves the units of others, and those whose removal changes no revision.
+ */
+export async function deployRemovals(
+  project: string,
+  units: readonly string[],
+  command: UnitCommand,
+  options: UnitCommandOptions & { readonly resolvers: readonly UnitResolver[] },
+): Promise<string[]> {
+  const { view, ownership, resolvers } = options;
+  const { accept = [] } = command;
+  let own: string[] = [];
+  const submitted = await submitInTurn(project, command, options, async () => {
+    if (ownership.project(project)?.revision === undefined) return undefined;
+    const services = storedServices(project, options).filter(
+      ({ group }) => !factsOf(group.definition).isScaled,
+    );
+    const deployed = new Set(services.flatMap(unitsOf));
+    own = units.filter((unit) => deployed.has(unit) && view.units.has(unit));
+
+    const files = own.map((name) => ({ name, content: "" }));
+    refuseUnaccepted(consequencesOf(resolvers, files), { accept });
+    const request = removalAsUp(own, services, options);
+    return request && { request, accept };
+  });
+  if (submitted === undefined) return [];
+
+  await untilEnded(submitted, limited(command.signal, END_MS), options);
+  return own.filter((unit) => !view.units.has(unit));
+}
+
+/**
+ * Submits the request that `derive` makes from the deployed services, and calls that again after each wait.
+ * Resolves to undefined if the deployments ahead have left nothing to deploy.
+ */
 async function submitInTurn(
   project: string,
-  change: UnitChange,
   command: UnitCommand,
   options: UnitCommandOptions,
+  derive: () => Promise<Derived | undefined>,
 ): Promise<Submitted | undefined> {
   const { view, deployments } = options;
   const id = randomUUID();
@@ -64,12 +115,10 @@ async function submitInTurn(
     for (;;) {
       // The request is derived from the revision that the last deployment has left.
       const after = deployments.list(project).at(-1)?.id ?? "";
-      const derived = changeAsUp(change, options);
-      if (derived?.project !== project) return undefined;
       try {
-        const accept = await acceptedBy(change, derived, command, options);
-        const submission = { request: derived.request, after, accept };
-        return await options.deployer.submit(project, id, submission, command.caller);
+        const derived = await derive();
+        if (derived === undefined) return undefined;
+        return await options.deployer.submit(project, id, { ...derived, after }, command.caller);
       } catch (error) {
         const isBusy = NodeError.is(error) && error.code === "deployment-in-progress";
         if (!isBusy || patience.aborted) throw error;

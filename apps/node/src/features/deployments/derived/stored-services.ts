@@ -52,3 +52,18 @@ export function memberNamed(project: string, name: string, members: readonly Mem
 export function derivedUp(services: readonly RestoredService[]): UnattendedUp {
   return { action: "up", services, isDerived: true, partial: true };
 }
+
+/** Like {@link derivedUp}, for a command for single units, whose client waits for them itself. */
+export function unawaitedUp(services: readonly RestoredService[]): UnattendedUp {
+  return { ...derivedUp(services), until: "launched", awaitsRemovals: false };
+}
+
+/** Returns a service whose units keep their desired states. */
+export function asItRuns({ group, unchanged }: StoredService): RestoredService {
+  return { ...unchanged, desired: group.units };
+}
+
+/** Returns the names of a service's template, replicas and timer. The template may have been destroyed. */
+export function unitsOf({ group, unchanged: { instances, timer } }: StoredService): string[] {
+  return [...new Set([group.name, ...instances, ...(timer ? [timer.unit] : [])])];
+}

@@ -20,12 +20,15 @@ import { DEFAULT_UPDATE } from "../plan/project-state.js";
 import type { UnattendedUp } from "../plan/request.js";
 import { readSubmitted } from "../plan/submitted.js";
 import type { RestoredService } from "../plan/wanted.js";
+import { removalAsUp } from "./removal.js";
 import { withReplicas } from "./scale.js";
 import {
+  asItRuns,
   type DerivedOptions,
   derivedUp,
   type StoredService,
   storedServices,
+  unawaitedUp,
 } from "./stored-services.js";
 
 type Change<Type> = Extract<UnitChange, { readonly type: Type }>;
@@ -81,22 +84,12 @@ function changeOfService(
     case "put":
       return put(change, stored, options);
     case "destroy":
-      return removal(change, stored, options);
+      return removalAsUp([change.unit], [stored], options);
     case "scale":
       return scaling(change, stored);
     case "rollout":
       return rollout(change, stored);
   }
-}
-
-/** The client waits for the units itself, as it does for any others. */
-function unawaited(service: RestoredService): UnattendedUp {
-  return { ...derivedUp([service]), until: "launched", awaitsRemovals: false };
-}
-
-/** Returns a service whose units keep their desired states. */
-function asItRuns({ group, unchanged }: StoredService): RestoredService {
-  return { ...unchanged, desired: group.units };
 }
 
 function put(
@@ -120,11 +113,11 @@ function put(
     instances: addsReplica ? [...unchanged.instances, unit] : unchanged.instances,
     desired: { ...group.units, ...(!isTemplate && { [unit]: desired }) },
   };
-  if (!isEdit) return unawaited(service);
+  if (!isEdit) return unawaitedUp([service]);
 
   // Only `deploy` undoes an edit.
   const update = { ...(service.update ?? DEFAULT_UPDATE), revert: false };
-  return { ...unawaited(edited({ ...service, update }, definition)), isEdit: true };
+  return { ...unawaitedUp([edited({ ...service, update }, definition)]), isEdit: true };
 }
 
 function rollout(
@@ -164,31 +157,7 @@ function edited(service: RestoredService, definition: UnitDefinition): RestoredS
 function scaling({ count }: Change<"scale">, stored: StoredService): UnattendedUp | undefined {
   const { definition, isAutoscaled } = stored.group;
   if (isAutoscaled || factsOf(definition).folder !== undefined) return undefined;
-  return unawaited(withReplicas(stored, count));
-}
-
-function removal(
-  { unit }: Change<"destroy">,
-  stored: StoredService,
-  { view }: DerivedOptions,
-): UnattendedUp | undefined {
-  const { group, unchanged } = stored;
-  if (!view.units.has(unit)) return undefined;
-  if (unit === unchanged.timer?.unit) {
-    const { timer: _timer, ...job } = asItRuns(stored);
-    return unawaited(job);
-  }
-
-  const others = [group.name, ...unchanged.instances].filter(
-    (name) => name !== unit && view.units.has(name),
-  );
-  if (others.length === 0) {
-    return { ...derivedUp([]), remove: [group.service], awaitsRemovals: false };
-  }
-  // Without its template, a service still has its file in the replicas.
-  if (unit === group.name || group.isAutoscaled) return undefined;
-  const instances = unchanged.instances.filter((name) => name !== unit);
-  return unawaited({ ...asItRuns(stored), instances });
+  return unawaitedUp([withReplicas(stored, count)]);
 }
 
 /** Returns the `up` that adds a service, if the change has the file of one. */
@@ -207,5 +176,5 @@ function creation(change: UnitChange, { view }: DerivedOptions): UnattendedUp | 
     instances,
     desired: { [unit]: change.desired },
   };
-  return { ...unawaited(service), isEdit: true };
+  return { ...unawaitedUp([service]), isEdit: true };
 }

@@ -51,6 +51,7 @@ export interface Target extends Omit<UpRequest, "action" | "services"> {
   readonly update?: UnattendedUp["update"];
   readonly isDerived?: UnattendedUp["isDerived"];
   readonly isEdit?: UnattendedUp["isEdit"];
+  readonly onlyRemoves?: UnattendedUp["onlyRemoves"];
   readonly awaitsRemovals?: UnattendedUp["awaitsRemovals"];
   /** It is an automatic update, or the rollback of one. */
   readonly isUnattended?: boolean;

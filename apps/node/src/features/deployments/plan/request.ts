@@ -31,6 +31,8 @@ export interface UnattendedUp extends Omit<UpRequest, "services"> {
   readonly services: readonly RestoredService[];
   /** Its services are derived from the deployed ones, so it changes neither the project's settings nor its source. */
   readonly isDerived?: boolean;
+  /** Its services only lose units, so none waits for the health of another. */
+  readonly onlyRemoves?: boolean;
   /** Although it is derived, a user has written one of its files. */
   readonly isEdit?: boolean;
   /** Whether it waits until the machines have stopped the units that it destroys. Default: true. */

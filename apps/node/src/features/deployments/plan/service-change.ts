@@ -9,6 +9,8 @@ import { dependenciesOf, type Member, type Wanted } from "./wanted.js";
 export interface UpOptions extends Pick<UpRequest, "until" | "awaited" | "deadlineMs"> {
   /** The services that are deployed only because they share a pod with a selected one. They may stay down. */
   readonly inactive: readonly string[];
+  /** No container starts, so none needs its dependencies. */
+  readonly onlyRemoves?: boolean | undefined;
 }
 
 /** A service's plan, with the facts that its steps depend on. */
@@ -112,6 +114,7 @@ export function mustBecomeReady(
   services: readonly Wanted[],
   options: UpOptions,
 ): boolean {
+  if (options.onlyRemoves) return false;
   const awaitsAll = !isOneOf(options.until, ["launched", "started"]);
   if (awaitsAll || options.awaited?.includes(member.service)) return true;
 

@@ -82,6 +82,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/deployments/:name/machines": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/one-off": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/pin": OWN_PROJECT,
+  "POST /flotilla/v1/deployments/:name/destroy": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/kill": OWN_PROJECT,
   "PUT /flotilla/v1/deployments/:name/:id/turn": OWN_PROJECT,
   "DELETE /flotilla/v1/deployments/:name/:id/turn": OWN_PROJECT,
