@@ -30,6 +30,7 @@ export interface PinnedService {
 
 /** Removes units of a project. */
 export interface PostDestroy extends Acceptance {
+  /** Their full names, such as `shop-web@2.service`. */
   readonly units: readonly string[];
 }
 
