@@ -10,7 +10,7 @@ import { expect, it } from "vitest";
 const REPOSITORY = join(import.meta.dirname, "../../..");
 const FEATURES = "apps/node/src/features";
 const SOURCES = [
-  `${FEATURES}/{deployments,projects,auto-updates,dashboard,data,docker-api}/**/*.ts`,
+  `${FEATURES}/{deployments,projects,auto-updates,dashboard,data,docker-api,pods}/**/*.ts`,
   "packages/deploy/src/**/*.ts",
   "apps/cli/src/commands/compose/**/*.ts",
 ];

@@ -12,7 +12,8 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import { TrackedNames } from "../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../state/view/unreadable.js";
 import { destroyOps, putOp, unchanged } from "../../state/writes/registry.js";
-import { confirmations, containerChanges } from "./container-records.js";
+import { containerChanges } from "./container-records.js";
+import { confirmations } from "./container-state.js";
 import { containerOps } from "./member-writes.js";
 
 /** The parts of the daemon that {@link PodController} uses. */

@@ -3,7 +3,8 @@ import { secretsFeature } from "../secrets/index.js";
 import { PodController } from "./controller.js";
 import { bringPodUp } from "./unit-writes.js";
 
-export { containerChanges, containerFile } from "./container-records.js";
+export { containerFile } from "./container-file.js";
+export { containerChanges } from "./container-records.js";
 export { withPodMembers } from "./member-writes.js";
 
 /** Pods: the units of their containers are derived from the pod's file, and written with it. */

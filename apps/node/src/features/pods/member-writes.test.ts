@@ -1,3 +1,4 @@
+import { withPins } from "@flotilla/client/internal";
 import { withPodContainers } from "@flotilla/units/internal";
 import { pino } from "pino";
 import { expect, it } from "vitest";
@@ -64,6 +65,27 @@ it("creates, changes, stops and destroys a pod and its containers in one transac
 
   await registry.destroy(POD);
   expect([view.units.size, view.desired.size]).toEqual([0, 0]);
+});
+
+// The text's hash identifies the container, so it must stay that of release 0.7.0.
+it.each([
+  ["", ""],
+  ["[X-Flotilla]\nWhenCutOff=stop\n", "\n[X-Flotilla]\nWhenCutOff=stop\n"],
+])("gives the containers of a pod with %j their own text and pins", async (podLines, added) => {
+  const { view, registry } = await startPod();
+  const textOf = (name: string) =>
+    `# ${name}\n[Container] \nImage = ${name}\nPod=app.pod\n\n[X-Flotilla]\n`;
+  const pinOf = (name: string) => ({ [`image:docker.io/library/${name}:latest`]: name });
+  const files = ["web", "db"].map((name) => ({ file: `${name}.container`, content: textOf(name) }));
+  const pod = withPodContainers(`[Pod]\n${podLines}`, files);
+  const pinned = withPins(pod, { ...pinOf("web"), ...pinOf("db") });
+  await registry.putUnit(POD, pinned, "launched", { replace: true });
+
+  for (const name of ["web", "db"]) {
+    const pins = { ...pinOf(name), [`pod:${POD}`]: view.units.get(POD).value.hash };
+    const { content } = view.units.get(`${name}.service`).value;
+    expect(content).toBe(withPins(textOf(name) + added, pins));
+  }
 });
 
 it("keeps a stopped container stopped until the pod's next request", async () => {

@@ -18,12 +18,12 @@ import { overriding } from "../../store/observed-store.js";
 import { withLimitOf } from "../../store/txn-limit.js";
 import {
   type ContainerChange,
-  confirmations,
   containerChanges,
   formerContainers,
   type PodRecords,
   type PodSource,
 } from "./container-records.js";
+import { confirmations } from "./container-state.js";
 
 /** The parts of the daemon that {@link withPodMembers} uses. */
 export interface MemberSource extends PodSource {
