@@ -90,6 +90,23 @@ it("destroys nothing unless the consequences for all units are accepted", async 
   expect(world.files()).toEqual(files);
 });
 
+it("removes and adds a job's schedule by deployments", async () => {
+  const unit = "shop-job.timer";
+  const content =
+    "[Timer]\nOnCalendar=2199-01-01\nUnit=shop-job@1.service\n[X-Compose]\nProject=shop\nService=job\n";
+  const job = service("job", { job: true, timer: { unit, content } });
+  const { world, command } = await startShop(1, [job]);
+  const files = world.files();
+  await command({ type: "destroy", unit });
+  expect(Object.keys(files).filter((name) => !world.view.units.has(name))).toEqual([unit]);
+
+  await command({ type: "put", unit, content, desired: "launched" });
+  expect([world.files(), world.view.desired.get(unit).value.state]).toEqual([files, "launched"]);
+  expect(world.events.filter((event) => event.includes("job"))).toEqual([]);
+  const revisions = await world.revisions.known("shop");
+  expect(revisions.map(({ cause }) => cause)).toEqual(["up", "up", "up"]);
+});
+
 it("deploys an edited file, and a rollback restores the earlier one", async () => {
   const { world, command } = await startShop();
   const { content } = service("web", { version: 2 });

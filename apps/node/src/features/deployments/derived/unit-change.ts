@@ -53,9 +53,12 @@ export function changeAsUp(change: UnitChange, options: DerivedOptions): Project
   if (project === undefined || ownership.project(project)?.revision === undefined) return undefined;
   if (parsed.isScaled || isExtraInstance(unit, view)) return undefined;
 
+  const service = parsed.compose?.service;
+  // A job without a schedule can get one.
+  const isItsSchedule = ({ group, unchanged: { timer } }: StoredService): boolean =>
+    group.service === service && isSchedule(unit, service) && (timer?.unit ?? unit) === unit;
   const stored = storedServices(project, options).find(
-    ({ group, unchanged }) =>
-      group.name === groupOf(unit, parsed) || unchanged.timer?.unit === unit,
+    (each) => each.group.name === groupOf(unit, parsed) || isItsSchedule(each),
   );
   const request = stored ? changeOfService(change, stored, options) : creation(change, options);
   return request && { project, request };
@@ -100,7 +103,7 @@ function put(
   const { unit, desired } = change;
   const { group, unchanged } = stored;
   const definition = submittedIn(change);
-  const isReplica = unit !== group.name && unit !== unchanged.timer?.unit;
+  const isReplica = unit !== group.name && !isSchedule(unit, group.service);
   const addsReplica = isReplica && !view.units.has(unit);
   // Even the same text is an edit of an existing unit, because its references are pinned again.
   const isEdit =
@@ -139,7 +142,8 @@ function rollout(
 function edited(service: RestoredService, definition: UnitDefinition): RestoredService {
   const { name: unit, pins } = definition;
   const { recreate: _recreate, ...rest } = service;
-  if (unit === service.timer?.unit) return { ...rest, timer: { unit, definition } };
+  if (isSchedule(unit, factsOf(service.definition).compose?.service))
+    return { ...rest, timer: { unit, definition } };
 
   if (unit !== service.unit && service.instances.some((name) => name !== unit)) {
     const message = `cannot change ${unit} alone: all replicas of a project's service have one file`;
