@@ -82,6 +82,14 @@ it("reports the error of an event handler as a failure", async () => {
   expect(prepare.mock.calls.map(([, , body]) => body)).toEqual([{ failed: true }]);
 });
 
+it("reports no failure for a dependency of a one-off container, which is no release", async () => {
+  const { client, prepare } = hungClient();
+  client.machines = () => Promise.reject(new Error("refused"));
+  const options = { directory: projectWith(VALID), configure: () => ({ keepsSettings: true }) };
+  await expect(deployProject(client, options)).rejects.toThrow("refused");
+  expect(prepare).not.toHaveBeenCalled();
+});
+
 it("gives the files their directory as PWD", async () => {
   const directory = projectWith("include: [$PWD/missing.yaml]");
   const options = { directory, environment: { PWD: "/elsewhere" } };

@@ -59,7 +59,7 @@ export interface UpChoices extends ReleaseChoices {
   readonly recreate?: boolean | undefined;
   /**
    * The project keeps its stored files and its checkpoint policy, as when `compose run` creates a dependency.
-   * It is meant for named services, with `recreate: false`.
+   * It is meant for named services, with `recreate: false`, and is refused if it would change a deployed one.
    */
   readonly keepsSettings?: boolean | undefined;
   /** Removes the deployed services that the files no longer define (`--remove-orphans`). */

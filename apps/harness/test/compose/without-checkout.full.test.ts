@@ -63,6 +63,21 @@ describe.runIf(canRunNetworkCluster)("a project that CI deploys", { timeout: 400
     expect(output).toBe("production-password\n1\n");
   });
 
+  it("moves no data of a running service to create a console's missing dependency", async () => {
+    const service = { image: BUSYBOX, command: "sleep 9999", volumes: ["./data:/data"], ...quick };
+    const wiki = shellProject(cluster, "wiki", { services: { web: service } }, { "data/a": "" });
+    await wiki.ok("flotilla compose up");
+    wiki.write({
+      services: { web: service, db: service, shell: { image: BUSYBOX, depends_on: ["db"] } },
+      "x-flotilla": { binds: { "./data": "pin" } },
+    });
+    const { stderr } = await wiki.run("flotilla compose run --rm shell true");
+    expect(stderr).toContain("cannot create db: these files would move the data of ./data");
+    await wiki.ok("flotilla compose exec -T web touch /data/b; test -e data/b");
+    const deployments = await cluster.api.deployments.list("wiki");
+    expect(deployments.map(({ phase }) => phase)).toEqual(["done"]);
+  });
+
   it("runs a console with the deployed image, variables and secrets", async () => {
     const facts = "cat /version /run/secrets/password; echo $STAGE $DEBUG 100%";
     const output = await elsewhere(

@@ -79,7 +79,7 @@ async function submitInTurn<Proposed extends Proposal>(
       if (outcome !== "newly-accepted") return outcome;
     } catch (error) {
       // The cluster knows the end of a deployment that has used its ticket.
-      if (source.kind === "release" && !ticket.isUsed) {
+      if (source.kind === "release" && !ticket.isUsed && source.recordsFailure?.() !== false) {
         const from = source.copyOf?.();
         await reportFailure(context, { project, id: ticket.id, from, error });
       }

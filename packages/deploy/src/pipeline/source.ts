@@ -20,6 +20,8 @@ export interface Source<Proposed extends Proposal = Proposal> {
   readonly kind: "release" | "operation";
   /** Returns the project's name. It rejects only if there is none: other faults are for `plan` to throw. */
   project(): string | Promise<string>;
+  /** Returns false if an early failure of this release is nothing for a rollback to undo. */
+  recordsFailure?(): boolean;
   /** Returns the project that this one is meant to be a copy of, as far as that is known. */
   copyOf?(): string | undefined;
   /** Makes the request, and changes nothing. It is called again after each wait in the project's queue. */

@@ -5,6 +5,7 @@ import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf, withPodMembers } from "../project/pods.js";
 import { findHiddenVariables, hiddenSettings } from "./hidden-variables.js";
+import { requireOnlyAdditions } from "./only-adds.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
 import type { ProjectPlan } from "./project-plan.js";
@@ -20,6 +21,7 @@ export async function checkPlan(
   { read, plan }: PlannedUp,
   settings: UpSettings,
 ): Promise<Consequence[]> {
+  if (settings.keepsSettings) await requireOnlyAdditions(context.api, plan);
   const consequences = [...(plan.consequences ?? [])];
   const { project, services, data, stored, machines, images, snapshot } = read;
   const { notices } = data.conversion;

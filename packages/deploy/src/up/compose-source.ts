@@ -44,6 +44,7 @@ export function composeSource(options: DeployOptions): Source<ComposeProposal> {
         return given || (await load({}).catch(() => Promise.reject(error))).name;
       }
     },
+    recordsFailure: () => !(settings ?? options).keepsSettings,
     copyOf: () => (settings ?? options).copy?.from,
     async plan(context) {
       settings ??= await configure(context, options, await selection);
