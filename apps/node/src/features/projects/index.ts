@@ -32,6 +32,7 @@ export { accessOfProjects, type ProjectAccess, withoutRevoked } from "./later-ac
 export { type CopyRecord, isProjectName } from "./records.js";
 export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
 export { inNamespace, resourceId, resourcesOf } from "./resources.js";
+export type { RevisionRequest } from "./revisions/acceptance.js";
 export {
   changedServices,
   deployedGroups,
@@ -41,7 +42,6 @@ export {
   unchangedGroups,
   versionOf,
 } from "./revisions/deployed-state.js";
-export type { RevisionRequest } from "./revisions/history.js";
 export type { Origin, RevisionListing, StoredRevision } from "./revisions/records.js";
 export { lastFilesKey, retainedBy } from "./revisions/retention.js";
 export type { Acceptance } from "./revisions/revision-log.js";

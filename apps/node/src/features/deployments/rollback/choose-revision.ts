@@ -1,4 +1,13 @@
-/** The choice of a rollback without a number: the manual's rules 1 to 3. */
+/**
+ * Chooses the revision that a rollback without a number restores. A *release* is a revision whose
+ * deployment has succeeded, and the *last change* is the deployment to undo (`queue/undoable.ts`).
+ *
+ * 1. If the last change has succeeded, the candidates are the earlier releases that differ from it.
+ * 2. If it has failed, they are the releases before it. If the project is down, they are all releases.
+ * 3. The newest candidate wins, unless it would deploy a version that is bad or unconfirmed.
+ *
+ * These are rules 1 to 3 of docs/applications/update-and-roll-back.md.
+ */
 import type { Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
@@ -18,8 +27,8 @@ export interface ChosenRevision extends StoredRevision {
   readonly ifUnchanged?: Warning;
 }
 
-/** All that the choice depends on. */
-export interface Situation {
+/** The state of a project, as far as the choice depends on it. */
+export interface RollbackState {
   /** Oldest first, with their verdicts. */
   readonly revisions: readonly StoredRevision[];
   /** The deployment to undo. One that is still active counts as failed, because the rollback cancels it. */
@@ -31,7 +40,7 @@ export interface Situation {
   readonly leftAlone: (revision: StoredRevision) => readonly string[];
 }
 
-type History = Pick<Situation, "revisions" | "lastChange">;
+type PastChanges = Pick<RollbackState, "revisions" | "lastChange">;
 
 /** Returns the revision with this number. Throws NodeError if it is not kept. */
 export async function findRevision(
@@ -45,20 +54,18 @@ export async function findRevision(
 }
 
 /** Returns the revision that a rollback without a number restores. Throws NodeError if there is none. */
-export function defaultRevision(project: string, situation: Situation): ChosenRevision {
-  const isAfterFailure = hasFailed(situation) && !repeatsBadRelease(situation);
-  const candidates = isAfterFailure ? releasesBeforeFailure(situation) : otherReleases(situation);
+export function defaultRevision(project: string, state: RollbackState): ChosenRevision {
+  const undoesFailure = hasFailed(state) && !onlyRepeatsBadRelease(state);
+  const candidates = undoesFailure ? releasesBeforeFailure(state) : releasesBeforeSuccess(state);
 
   for (const release of candidates.toReversed()) {
-    const unfit = unfitServices(release, situation);
-    if (unfit.length === 0) return { ...release, ifUnchanged: nothingToUndo(project) };
+    const untrusted = untrustedServices(release, state);
+    if (untrusted.length === 0) return { ...release, ifUnchanged: nothingToUndo(project) };
 
-    const hasOnlyInherited = !unfit.some((service) => release.changed.includes(service));
-    if (isAfterFailure && hasOnlyInherited) {
-      const cause = `revision ${release.revision} has a version of ${unfit.join(", ")} that is not known to work`;
-      const loss = `an earlier one would undo the release of ${release.changed.join(", ")}`;
-      throw refusal(project, `cannot roll back project ${project}: ${cause}, and ${loss}`);
-    }
+    // If the release has only inherited those versions, its own changes have worked. A script that runs
+    // `up || rollback` must not lose them.
+    const hasWorked = !untrusted.some((service) => release.changed.includes(service));
+    if (undoesFailure && hasWorked) throw refusalToSkip(project, release, untrusted);
   }
 
   const which = candidates.length > 0 ? " that is known to have worked" : "";
@@ -66,57 +73,80 @@ export function defaultRevision(project: string, situation: Situation): ChosenRe
 }
 
 /** Returns the last release if a deployment has failed since. */
-export function releaseBeforeFailure(history: History): StoredRevision | undefined {
-  return hasFailed(history) ? releasesBeforeFailure(history).at(-1) : undefined;
+export function releaseBeforeFailure(past: PastChanges): StoredRevision | undefined {
+  return hasFailed(past) ? releasesBeforeFailure(past).at(-1) : undefined;
 }
 
-function hasFailed({ revisions, lastChange }: History): boolean {
+/** Tells whether the last change has failed, was cancelled, or still runs. */
+function hasFailed({ revisions, lastChange }: PastChanges): boolean {
   // A restored cluster has revisions without their deployments.
   if (lastChange === undefined) return revisions.at(-1)?.outcome !== undefined;
-  // A rollout that the deployment did not wait for may have failed its revision afterwards.
   const { phase, revision } = lastChange;
+  if (phase !== "done") return true;
+
+  // A rollout that the deployment did not wait for may have failed its revision afterwards.
   const isRelease = releasesOf(revisions).some((release) => release.revision === revision);
-  return phase !== "done" || (revision !== undefined && !isRelease);
+  return revision !== undefined && !isRelease;
 }
 
-function releasesBeforeFailure({ revisions, lastChange }: History): StoredRevision[] {
+/**
+ * Tells whether the last change has only asked for the newest release again, and that has brought a version
+ * which is not good. The release itself is then the thing to undo.
+ */
+function onlyRepeatsBadRelease({ revisions, lastChange }: PastChanges): boolean {
+  const newest = revisions.at(-1);
+  if (newest === undefined || newest.outcome !== undefined) return false;
+
+  // A deployment has tasks once it is accepted, and a revision only if it asks for something new.
+  const isRepetition = lastChange?.tasks !== undefined && lastChange.revision === undefined;
+  return isRepetition && notGoodIn(newest).some((service) => newest.changed.includes(service));
+}
+
+/** Returns the candidates of rule 2. An `up` that has failed early has no revision, and comes after all. */
+function releasesBeforeFailure({ revisions, lastChange }: PastChanges): StoredRevision[] {
   const failed = lastChange?.revision ?? Number.POSITIVE_INFINITY;
   return releasesOf(revisions).filter(({ revision }) => revision < failed);
 }
 
-/** Returns the releases that differ from the one that the last change has deployed. After `down`, all do. */
-function otherReleases({
-  revisions,
-  lastChange,
-  deployed,
-  leftAlone,
-}: Situation): StoredRevision[] {
+/** Returns the candidates of rule 1, or all releases if the project is down. */
+function releasesBeforeSuccess(state: RollbackState): StoredRevision[] {
+  const { revisions, lastChange, deployed, leftAlone } = state;
   if (deployed.length === 0) return releasesOf(revisions);
-  const number = lastChange?.revision ?? lastChange?.restores;
-  const undone = revisions.find(({ revision }) => revision === number) ?? revisions.at(-1);
 
-  const earlier = releasesOf(revisions).filter((release) => release !== revisions.at(-1));
-  return earlier.filter((release) => {
-    const ignored = leftAlone(release);
+  // A rollback that has changed nothing has no revision of its own.
+  const undoneNumber = lastChange?.revision ?? lastChange?.restores;
+  const newest = revisions.at(-1);
+  const undone = revisions.find(({ revision }) => revision === undoneNumber) ?? newest;
+  const differsFromUndone = (release: StoredRevision): boolean => {
+    const untouched = leftAlone(release);
     const changed = changedServices(undone?.groups ?? [], release.groups);
-    return changed.some((service) => !ignored.includes(service));
-  });
+    return changed.some((service) => !untouched.includes(service));
+  };
+  return releasesOf(revisions).filter(
+    (release) => release !== newest && differsFromUndone(release),
+  );
 }
 
-/** Returns the services to which a revision would give a version that is bad or unconfirmed. */
-function unfitServices(revision: StoredRevision, { deployed, leftAlone }: Situation): string[] {
-  const { groups, unconfirmed = [], bad = [] } = revision;
-  const staying = unchangedGroups(groups, deployed).map(({ service }) => service);
-  const untouched = [...staying, ...leftAlone(revision)];
-  return [...new Set([...unconfirmed, ...bad])].filter((service) => !untouched.includes(service));
+/** Returns the services that a rollback to a revision would change to a version that is not good. */
+function untrustedServices(revision: StoredRevision, state: RollbackState): string[] {
+  const unchanged = unchangedGroups(revision.groups, state.deployed).map(({ service }) => service);
+  const untouched = [...unchanged, ...state.leftAlone(revision)];
+  return notGoodIn(revision).filter((service) => !untouched.includes(service));
 }
 
-/** Tells whether the last change has asked for the release that was deployed, whose own versions are not good. */
-function repeatsBadRelease({ revisions, lastChange }: History): boolean {
-  const { outcome, changed = [], bad = [], unconfirmed = [] } = revisions.at(-1) ?? {};
-  const isRepetition = lastChange?.tasks !== undefined && lastChange.revision === undefined;
-  const hasBroughtIt = [...bad, ...unconfirmed].some((service) => changed.includes(service));
-  return isRepetition && outcome === undefined && hasBroughtIt;
+/** Returns the services whose version in a revision is unconfirmed or bad. */
+function notGoodIn({ unconfirmed = [], bad = [] }: StoredRevision): string[] {
+  return [...new Set([...unconfirmed, ...bad])];
+}
+
+function refusalToSkip(
+  project: string,
+  { revision, changed }: StoredRevision,
+  untrusted: readonly string[],
+): NodeError {
+  const cause = `revision ${revision} has a version of ${untrusted.join(", ")} that is not known to work`;
+  const loss = `an earlier one would undo the release of ${changed.join(", ")}`;
+  return refusal(project, `cannot roll back project ${project}: ${cause}, and ${loss}`);
 }
 
 function nothingToUndo(project: string): Warning {

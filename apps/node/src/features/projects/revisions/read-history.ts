@@ -11,8 +11,9 @@ import { withMachines } from "../declaration/transitions.js";
 import { withOldRecords, withUnrecordedUnits } from "../import/import-project.js";
 import { newProject } from "../records.js";
 import { storedVerdicts } from "../verdicts/store.js";
+import { withEnded, withLateReverts } from "./conclusion.js";
 import { deployedGroups, type StateSource } from "./deployed-state.js";
-import { type EndingOf, type History, isOpen, withEnded, withLateReverts } from "./history.js";
+import { type EndingOf, type History, isOpen } from "./history.js";
 import type { Ending } from "./records.js";
 import { readRevisions } from "./revision-store.js";
 

@@ -17,9 +17,10 @@ import {
   withEvidence,
 } from "../verdicts/transitions.js";
 import { withVerdicts } from "../verdicts/versions.js";
+import { type RevisionRequest, withAccepted } from "./acceptance.js";
 import { inEffect } from "./content.js";
 import type { StateSource, UnitGroup } from "./deployed-state.js";
-import { type History, type RevisionRequest, withAccepted } from "./history.js";
+import type { History } from "./history.js";
 import {
   type DeploymentProgress,
   type HistoryFacts,
