@@ -1,5 +1,12 @@
 // Commands that make Docker do what Flotilla does by design.
-import { containerOf, type Step, type Target, targetsOf } from "./history/history.js";
+import {
+  containerOf,
+  projectsAfter,
+  type Service,
+  type Step,
+  type Target,
+  targetsOf,
+} from "./history/history.js";
 import { composeScript } from "./history/script.js";
 import type { Recording } from "./record.js";
 
@@ -15,15 +22,28 @@ export function rollBack(step: Step): Imitation {
   return { after: [composeScript(step.project, "up -d", step.service)] };
 }
 
-/** Starts the containers that ran before a reboot, and keeps the others stopped. */
-export function keepStates(step: Step, { results }: Recording): Imitation {
+/** Returns the settings that a service's file had when its container was created. */
+function deployedSettings(target: Target, { history, results }: Recording): Service | undefined {
+  const name = containerOf(target);
+  const created = results.findLastIndex(
+    ({ containers }) => containers[name]?.["socket ID"] === "new",
+  );
+  return projectsAfter(history, created)[target.project]?.services[target.service];
+}
+
+/** Starts the containers that ran before a reboot, unless they have `restart: "no"`, and keeps the others stopped. */
+export function keepStates(step: Step, soFar: Recording): Imitation {
   if (step.kind !== "reboot") return {};
   const before: string[] = [];
   const after: string[] = [];
-  for (const [name, aspects] of Object.entries(results.at(-1)?.containers ?? {})) {
-    const state = aspects["socket state"];
-    const policy = aspects["socket restart policy"];
-    if (state === "running" && (policy === "no" || policy === "on-failure")) {
+  for (const target of targetsOf(soFar.history.projects)) {
+    const name = containerOf(target);
+    const aspects = soFar.results.at(-1)?.containers[name];
+    const state = aspects?.["socket state"];
+    const policy = aspects?.["socket restart policy"];
+    // Docker also reports the policy "no" for a service without the key.
+    const { restart } = deployedSettings(target, soFar) ?? {};
+    if (state === "running" && (restart === undefined || restart === "on-failure")) {
       after.push(`docker start ${name}`);
     }
     if (state === "exited" && policy !== "no") {

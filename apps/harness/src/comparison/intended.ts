@@ -12,6 +12,8 @@ export interface Context {
   readonly output: string;
   /** The output of all of Flotilla's commands so far. */
   readonly printed: string;
+  /** Docker's results, up to and including this step. */
+  readonly recording: Recording;
 }
 
 /** A row of the first table in docs/reference/docker-differences.md. */
@@ -26,10 +28,21 @@ export interface Intended {
   readonly imitate?: (step: Step, soFar: Recording) => Imitation;
 }
 
+/** Whether a container's last run has ended with a reboot. */
+function isStoppedByReboot(name: string, { history, results }: Recording): boolean {
+  const lastRunning = results.findLastIndex(({ containers }) => containers[name]?.["process"]);
+  return history.steps[lastRunning + 1]?.kind === "reboot";
+}
+
 /** The intended differences. */
 export const INTENDED: readonly Intended[] = [
   { subject: "A failed update", imitate: rollBack },
   { subject: "A reboot", imitate: keepStates },
+  {
+    subject: '`restart: "no"` at a shutdown',
+    explains: ({ subject, aspect, flotilla }, { recording }) =>
+      aspect === "socket exit code" && flotilla === "255" && isStoppedByReboot(subject, recording),
+  },
   { subject: "Edited configuration", imitate: recreateEdited },
   {
     subject: "`start` of a removed service",

@@ -101,6 +101,7 @@ export async function replay(
       projects: projectsAfter(history, index),
       output: flotilla.output,
       printed,
+      recording: { history, results: results.slice(0, index + 1) },
     };
     const intended = server.engine === "Flotilla" ? INTENDED : [];
     const isUnlisted = (difference: Difference): boolean =>
