@@ -146,8 +146,12 @@ export interface ProjectRevision {
   readonly changed: readonly string[];
   /** The rollback also restored the data. */
   readonly withData?: boolean;
+  /** The volumes and host paths that a rollback with data has left as they were. */
+  readonly notRestored?: readonly string[];
   /** Present if its deployment did not succeed. */
   readonly outcome?: "failed" | "cancelled";
+  /** Its deployment did not succeed, and has left no change. The project continues the revision before. */
+  readonly isVoid?: boolean;
   /** Those of `changed` that were reverted then, or that it did not reach. */
   readonly reverted?: readonly string[];
   /** The services whose version is not known to work, for example because it was only created. */

@@ -307,7 +307,8 @@ describe("the volumes of a copy", () => {
 it("does not count a read-only path as data that a rollback lacks", async () => {
   const world = await startCheckpointWorld();
   await world.addVolume("shop_conf", "m1", { path: "/home/me/site.conf" });
-  const proxy = service("proxy", { lines: "Volume=shop_conf:/conf:ro" });
+  const lines = "Volume=shop_conf:/conf:ro\nVolume=/etc/localtime:/etc/localtime:ro";
+  const proxy = service("proxy", { lines });
   await world.up([...shop(1), proxy]);
   await world.up([...shop(2), proxy], { checkpoint: true });
   expect((await world.plan(ROLLBACK)).restoresData.omitted).toEqual([]);

@@ -120,6 +120,7 @@ describe("a default checkpoint", () => {
     world.write("new");
     await world.deploy({ action: "rollback", data: true });
     expect(world.data()).toEqual(["data of 1", "new", "data of 1"]);
+    expect((await world.revisions.list("shop")).at(-1).notRestored).toEqual(["shop_uploads"]);
   });
 
   it("leaves out data that stops fitting after the plan, which stays valid", async () => {

@@ -69,10 +69,12 @@ export async function finishDeployment(
 
   const [firstTask] = tasks;
   const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
+  const notRestored = program.plan.restoresData?.omitted.map(({ name }) => name) ?? [];
   const result = {
     ...(outcome && { outcome }),
     ...(refusals.length > 0 && { refusals }),
     ...(withData && { withData }),
+    ...(withData && notRestored.length > 0 && { notRestored }),
   };
   const evidence = evidenceOf(stored, program, tasks, options);
   const history = await revisions.conclusion(project, id, result, evidence);

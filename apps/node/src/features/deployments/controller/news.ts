@@ -18,8 +18,8 @@ export function newsOf(project: string, record: DeploymentRecord): News | undefi
   const data = hasRestoredData ? ", with its data" : "";
   if (phase === "failed") {
     const subject = restores ? `the rollback to revision ${restores}${data}` : "a deployment";
-    const undone = tasks.filter(({ state }) => state === "reverted").map(({ service }) => service);
-    const outcome = undone.length > 0 ? `, and was undone for ${undone.join(", ")}` : "";
+    const reverted = tasks.flatMap(({ state, service }) => (state === "reverted" ? service : []));
+    const outcome = reverted.length > 0 ? `, and was rolled back for ${reverted.join(", ")}` : "";
     const what = `${subject} by ${author} has failed${outcome}: ${failure?.message}`;
     const hint = `flotilla compose -p ${project} history shows its revisions`;
     return { code: "release-failed", severity: "error", where, what, hint };

@@ -39,7 +39,7 @@ export interface Revision
 }
 
 /** The end of a deployment. It has no `outcome` if it has succeeded. */
-export type Ending = Pick<ProjectRevision, "outcome" | "withData" | "refusals">;
+export type Ending = Pick<ProjectRevision, "outcome" | "withData" | "notRestored" | "refusals">;
 
 /** The differences between a revision and the project that its deployment has left. */
 export interface Deviation extends Omit<ProjectContent, "groups"> {
@@ -112,6 +112,7 @@ export const ResultSchema: v.GenericSchema<unknown, RevisionResult> = fields({
   at: v.number(),
   outcome: optional(v.picklist(["failed", "cancelled"])),
   withData: optional(v.boolean()),
+  notRestored: optional(names),
   isVoid: optional(v.boolean()),
   absentVolumes: optional(names),
   deviation: optional(fields({ ...content, missing: names })),

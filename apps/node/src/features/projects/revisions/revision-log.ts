@@ -122,9 +122,14 @@ export class RevisionLog {
       }
     });
     await Promise.all(checked);
-    return all.map(({ groups: _g, volumes: _v, spec: _s, result: _r, requested, ...revision }) => {
+    return all.map(({ groups: _g, volumes: _v, spec: _s, result, requested, ...revision }) => {
       const checkpoint = checkpoints.get(revision.revision);
-      return { ...revision, services: requested.services, ...(checkpoint && { checkpoint }) };
+      return {
+        ...revision,
+        services: requested.services,
+        ...(result?.isVoid && { isVoid: true }),
+        ...(checkpoint && { checkpoint }),
+      };
     });
   }
 

@@ -44,6 +44,7 @@ import { describeParts, requireMachines } from "./parts.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
 import {
   describeOmitted,
+  type Left,
   leftOutNames,
   type PlanOptions,
   READ_ONLY,
@@ -100,10 +101,7 @@ export async function planDataRollback(
     .filter((part) => isLeftOut(part, leaveOut, map))
     .filter(({ name }) => !present.omitted.some((data) => data.name === name))
     .map(({ name }) => ({ name, reason: LEFT_OUT }));
-  const left = describeOmitted([
-    ...present.omitted.filter((data) => !isRestored(data)),
-    ...declined,
-  ]);
+  const left = [...present.omitted.filter((data) => !isRestored(data)), ...declined];
   const { revision } = last ?? checkpoint;
   const job: DataJob = {
     project,
@@ -143,7 +141,7 @@ export async function planDataRollback(
     checkpoint: {
       ...(parts.length > 0 ? { revision } : { reason: "the project has no data to keep" }),
       data: describeParts(parts, state.units, options),
-      omitted: left,
+      omitted: describeOmitted(left),
     },
     restoresData: {
       at: checkpoint.at,
@@ -241,16 +239,20 @@ function failureWarning(
 /** Lists the data that the rollback leaves as it is, and the volumes that are `gone` and start empty. */
 function notRestored(
   parts: readonly DataRef[],
-  omitted: readonly OmittedData[],
+  omitted: readonly Left[],
   gone: readonly string[],
 ): OmittedData[] {
   const absent = "the checkpoint does not have it";
   return [
     ...parts.map(({ name }) => ({ name, reason: absent })),
-    // A rollback is complete without the paths that the project only reads.
-    ...omitted.filter(({ reason }) => reason !== READ_ONLY),
+    ...describeOmitted(omitted.filter((data) => !isOnlyRead(data))),
     ...[...new Set(gone)].map((name) => ({ name, reason: `${absent}, so it starts empty` })),
   ];
+}
+
+/** Tells whether the project only reads some data, such as `/etc/localtime`. A rollback is complete without it. */
+function isOnlyRead({ reason, type, isWritten }: Left): boolean {
+  return reason === READ_ONLY || (type !== "volume" && isWritten === false);
 }
 
 /** Returns the steps that stop the project and switch it, and those that start it again instead. */

@@ -50,7 +50,7 @@ export interface CaptureOptions extends PlanOptions {
 /** Data that a checkpoint leaves out. */
 export type Left = DataRef &
   OmittedData &
-  Partial<Pick<Entry, "type" | "users">> & {
+  Partial<Pick<Entry, "type" | "users" | "isWritten">> & {
     /** Present if it is left out because of this writer. */
     readonly sharedWith?: OtherWriter;
   };
