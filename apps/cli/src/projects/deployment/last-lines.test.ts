@@ -1,6 +1,6 @@
 import { withJournalEvent } from "@flotilla/client/internal";
+import { failedRun } from "@flotilla/client/internal/status";
 import { expect, it } from "vitest";
-import { failedRun } from "./last-lines.js";
 
 const GOOD = ["Starting web...", "> old version", "Stopping web...", "Stopped web."];
 const CRASH = [

@@ -42,7 +42,7 @@ export function Failure(props: {
         ))}
       </div>
       {props.children}
-      {failure.unit && <LastOutput unit={failure.unit} />}
+      {failure.unit && <LastOutput unit={failure.unit} failure={failure} />}
       <LiveSteps project={project} plan={plan} deployment={deployment} />
       <div class="buttons">
         <button type="button" onClick={close}>
@@ -56,14 +56,15 @@ export function Failure(props: {
   );
 }
 
-function LastOutput({ unit }: { readonly unit: string }): VNode {
+function LastOutput(props: { readonly unit: string; readonly failure: DeploymentFailure }): VNode {
+  const { unit, failure } = props;
   const query = useQuery(
     async (signal) => {
       const input = { parameters: { name: unit }, query: { lines: FETCHED_LINES }, signal };
       const journal = await callForLines("GET /flotilla/v1/units/:name/journal", input).catch(
         ifNotFound,
       );
-      return linesBeforeFailure(journal ?? [], plainWords());
+      return linesBeforeFailure(journal ?? [], plainWords(), failure);
     },
     { key: unit, onChange: false },
   );

@@ -1,4 +1,5 @@
 import type { JournalLine } from "@flotilla/client";
+import { failedRun } from "@flotilla/client/internal/status";
 import { isOneOf, withoutColours } from "@flotilla/internal";
 
 /** The lines that a log view keeps. */
@@ -70,12 +71,20 @@ export function shownLine(line: JournalLine, id: number): LogLine {
   return { ...line, message: shorten(withoutColours(line.message)), id, afterGap: false };
 }
 
-/** Returns the last output before a unit's latest failure, without what a new run has written since. */
-export function linesBeforeFailure(journal: readonly JournalLine[], reword: Reword): LogLine[] {
-  const failure = journal.findLastIndex(({ event }) =>
+/**
+ * Returns the last output of the run that has failed, without earlier attempts, and without what a new
+ * run has written since. `replaced` says that the unit has another file by now.
+ */
+export function linesBeforeFailure(
+  journal: readonly JournalLine[],
+  reword: Reword,
+  { replaced = false }: { readonly replaced?: boolean } = {},
+): LogLine[] {
+  const attempt = failedRun(journal, { replaced });
+  const failure = attempt.findLastIndex(({ event }) =>
     isOneOf(event, ["crashed", "start-failed", "unhealthy"]),
   );
-  const before = failure < 0 ? journal : journal.slice(0, failure + 1);
+  const before = failure < 0 ? attempt : attempt.slice(0, failure + 1);
   // Each earlier run of a crash loop would repeat the same error.
   const start = before.findLastIndex(({ event }) => event === "restarting");
   const telling = before.slice(start + 1).flatMap((line) => reword(line) ?? []);

@@ -295,6 +295,20 @@ describe("log buffer", () => {
     expect(shown.map(({ message }) => message)).toEqual(["no such file", "exited"]);
   });
 
+  it.for([
+    ["has crashed", false, "[starting] 3 [crashed]"],
+    ["never gets healthy", false, "[starting] 3"],
+    ["was reverted", true, "[starting] 3 [stopping] [stopped] [starting] 1"],
+  ])("shows only the last attempt if that %s", ([, replaced, last]) => {
+    const earlier = "[starting] 1 [stopped] [starting] 2 [crashed] [stopped]";
+    const journal = `${earlier} ${last}`
+      .split(" ")
+      .map((message) => ({ message, event: /^\[(.*)\]$/.exec(message)?.[1] }));
+    const output = (line) => (line.event ? undefined : line);
+    const shown = linesBeforeFailure(journal, output, { replaced });
+    expect(shown.map(({ message }) => message)).toEqual(["3"]);
+  });
+
   it("removes colour codes and cuts long lines", () => {
     const line = { ...lines(0, 1)[0], message: `\u001b[31mred\u001b[0m${"x".repeat(50_000)}` };
     expect(appendLines(EMPTY_LOG, "u", [line]).lines[0].message).toBe(`red${"x".repeat(1_997)}…`);
