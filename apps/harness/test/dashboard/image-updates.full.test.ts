@@ -301,6 +301,31 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       await diary.ok("flotilla compose down");
     });
 
+    it("shows an image that exits after its update as failed, and offers Undo", async () => {
+      await release("clock", 1);
+      const command = ["sh", "-c", "until [ -e /data/exit-$V ]; do sleep 0.2; done; exit 1"];
+      const model = writer("clock", `${REGISTRY}/clock:stable`, { command });
+      const clock = shellProject(cluster, "clock", model);
+      await clock.ok("flotilla compose up -d");
+      await release("clock", 2);
+      await clock.ok("flotilla compose pull; flotilla compose up -d --wait");
+
+      const page = await openPage(browser, link);
+      await visit(page, "updates");
+      const row = page
+        .getByRole("table", { name: "Last updates" })
+        .getByRole("row", { name: "clock" });
+      await row.getByText("updated", { exact: true }).waitFor();
+      await clock.run("flotilla compose exec -T app touch /data/exit-2");
+      await row.getByText("failed after the update").waitFor();
+      expect(await defectsOf(page, "wide updates crashed")).toEqual([]);
+
+      await act(page, "Undo", "the update of clock", { step: "Restore clock_data" });
+      await row.getByText("undone", { exact: true }).waitFor();
+      expect(await inside("clock", "app", "echo $V $(ls /data)")).toBe("1");
+      await clock.ok("flotilla compose down");
+    });
+
     it("updates all projects with one button, and shows a registry's error as text", async () => {
       const limited = { isLimited: true };
       await release("blog", 1);

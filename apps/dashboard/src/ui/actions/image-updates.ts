@@ -1,7 +1,7 @@
 import type { DeploymentInfo, ImageCheck, RollbackRequest, UpdateRequest } from "@flotilla/client";
-import { undoOf } from "@flotilla/internal/compose";
+import { type Undo, undoOf } from "@flotilla/internal/compose";
 import { ApiError } from "../api/http.js";
-import { dateAndTime } from "../format.js";
+import { count, dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
 import type { Action, Change, NewImage } from "./action.js";
 import { planDeployment, runDeployment } from "./deployments.js";
@@ -31,10 +31,12 @@ export function updateAction(project: string): Action {
 
 /** As the rollback that `flotilla compose update` prints. Undefined if the update has changed nothing. */
 export function undoAction(update: DeploymentInfo): Action | undefined {
-  const { project } = update;
   const undo = update.data === "failed" ? undefined : undoOf(update);
-  if (undo === undefined) return undefined;
+  return undo && updateRollback(update.project, undo);
+}
 
+/** Undoes an update with this rollback. `laterChanges` counts the deployments that it also reverts. */
+export function updateRollback(project: string, undo: Undo, laterChanges = 0): Action {
   const { revision, dataAt, includesEarlier } = undo;
   const data = dataAt !== undefined;
   const request: RollbackRequest = { action: "rollback", revision, ...(data && { data }) };
@@ -45,12 +47,14 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
     ? `The project returns to ${target} and their data, and all of its containers stop meanwhile. ` +
       `Writes to that data since ${dateAndTime(dataAt)} are discarded. The replaced data is kept as a checkpoint.`
     : `The project returns to ${target}. They have no checkpoint, so no data is rolled back.`;
+  const others =
+    laterChanges > 0 ? ` This also reverts ${count(laterChanges, "later deployment")}.` : "";
   return {
     verb: "Undo",
     subject: `the update of ${project}`,
     role: "deploy",
     isDisruptive: true,
-    explanation,
+    explanation: explanation + others,
     legend: "Shared data to restore",
     prepare: (_amount, leaveOut) => planChange(project, request, leaveOut),
   };

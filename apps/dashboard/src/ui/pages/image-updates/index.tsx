@@ -1,8 +1,7 @@
-import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
+import type { ImageCheck } from "@flotilla/client";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { ActionButtons } from "../../actions/dialog.js";
-import { newImageOf, undoAction, updateAction } from "../../actions/image-updates.js";
+import { newImageOf, updateAction } from "../../actions/image-updates.js";
 import { updateAllAction } from "../../actions/update-all.js";
 import { call } from "../../api/http.js";
 import { IconAction } from "../../components/action-bar.js";
@@ -16,6 +15,7 @@ import {
   ProjectLink,
   Section,
 } from "../../components/basics.js";
+import { UndoButton, UpdateResult } from "../../components/last-update.js";
 import { NewImages, VersionChange } from "../../components/new-images.js";
 import { Table } from "../../components/table.js";
 import { authorText } from "../../format.js";
@@ -29,29 +29,20 @@ import {
   isChecked,
   type ProjectCheck,
 } from "../../state/image-checks.js";
+import type { LastUpdate } from "../../state/last-update.js";
 import type { Condition } from "../../state/model.js";
 import { scheduleText } from "../../state/schedule-text.js";
+import { useLastUpdates } from "../../state/use-last-updates.js";
 import { useQuery } from "../../state/use-query.js";
-import { type ListedUpdate, useLastUpdates } from "./last-updates.js";
 
 /** Opening the page repeats the checks that are older than this. */
 const FRESH_MS = 600_000;
-/** Older updates are not listed. Undoing one would discard too much, and they would hide the new images. */
-const LISTED_MS = 7 * 86_400_000;
 
 const STATUSES: Readonly<Record<ImageCheck["status"], Condition>> = {
   available: { tone: "busy", label: "new image" },
   current: { tone: "good", label: "up to date" },
   skipped: { tone: "idle", label: "skipped" },
   failed: { tone: "bad", label: "check failed" },
-};
-
-const PHASES: Readonly<Record<DeploymentInfo["phase"], Condition>> = {
-  preparing: { tone: "busy", label: "updating" },
-  running: { tone: "busy", label: "updating" },
-  done: { tone: "good", label: "updated" },
-  failed: { tone: "bad", label: "failed" },
-  cancelled: { tone: "idle", label: "cancelled" },
 };
 
 /** Checks all projects for newer images, updates them, and undoes updates. */
@@ -203,9 +194,7 @@ function CheckedImage({ image }: { readonly image: ImageCheck }): VNode {
 /** Each project's last update, newest first. */
 function LastUpdates(): VNode | null {
   const query = useLastUpdates();
-  const updates = [...(query.data?.values() ?? [])]
-    .flatMap(({ update }) => update ?? [])
-    .filter(({ at }) => Date.now() - at < LISTED_MS);
+  const updates = [...(query.data?.values() ?? [])].flatMap(({ update }) => update ?? []);
   if (updates.length === 0 && query.error === undefined) return null;
   return (
     <Section title="Last updates">
@@ -218,15 +207,15 @@ function LastUpdates(): VNode | null {
             empty="There are none."
             columns={{
               Project: ({ project }) => <ProjectLink name={project} />,
-              Result: (update) => <Badge {...resultOf(update)} />,
-              Images: ({ updates }) => <NewImages images={updates} />,
+              Result: (update) => <UpdateResult update={update} />,
+              Images: ({ images }) => <NewImages images={images} />,
               Started: ({ at, author }) => (
                 <span>
-                  <Ago time={at} /> by {authorText(author)}
+                  <Ago time={at} /> {author && `by ${authorText(author)}`}
                 </span>
               ),
               ...(hasRole("deploy") && {
-                Actions: (update: ListedUpdate) => <UndoButton update={update} />,
+                Actions: (update: LastUpdate) => <UndoButton update={update} />,
               }),
             }}
           />
@@ -234,18 +223,4 @@ function LastUpdates(): VNode | null {
       </Loaded>
     </Section>
   );
-}
-
-function resultOf({ phase, rollback }: ListedUpdate): Condition {
-  if (rollback === undefined) return PHASES[phase];
-  if (rollback !== "done") return { tone: "bad", label: "undo failed" };
-  return phase === "failed"
-    ? { tone: "busy", label: "failed and undone" }
-    : { tone: "idle", label: "undone" };
-}
-
-function UndoButton({ update }: { readonly update: ListedUpdate }): VNode | null {
-  const isOffered = update.data !== "applying" && update.rollback !== "done";
-  const action = isOffered ? undoAction(update) : undefined;
-  return action ? <ActionButtons actions={[action]} /> : null;
 }

@@ -7,6 +7,7 @@ import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
 import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
+import { LastUpdateCard } from "../../components/last-update.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { ShellTab } from "../../shell/shell-tab.js";
@@ -60,6 +61,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         tabs={{
           Summary: (
             <>
+              <LastUpdateCard project={name} />
               {faulty.slice(0, FAULTS_MAX).map((unit) => (
                 <Fault key={unit.name} unit={unit} />
               ))}

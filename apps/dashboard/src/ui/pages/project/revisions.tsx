@@ -8,11 +8,17 @@ import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
 import { authorText, bytes, count, dateAndTime, shortDigest } from "../../format.js";
 import { deployCommand, hasRole, isFolder } from "../../state/cluster.js";
+import { replacedImages } from "../../state/replaced-images.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
 
-function causeOf({ cause, restores, withData }: ProjectRevision, project: string): string {
-  if (restores !== undefined) return `Rollback to ${restores}${withData ? " with data" : ""}`;
+function causeOf(one: ProjectRevision, all: readonly ProjectRevision[], project: string): string {
+  const { cause, restores, withData, notRestored } = one;
+  if (restores !== undefined) {
+    const data = notRestored ? " with some of the data" : " with data";
+    return `Rollback to ${restores}${withData ? data : ""}`;
+  }
+  if (cause === "up" && replacedImages(one, all).length > 0) return "Image update";
   if (isFolder(project) && cause === "found") return "Changed without a deployment";
   if (isFolder(project)) return cause === "up" ? "deploy" : cause;
   return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
@@ -120,7 +126,7 @@ export function ProjectRevisions(props: {
               Time: ({ at }) => <Ago time={at} />,
               Author: ({ author }) =>
                 author ? authorText(author) : <span class="muted">unknown</span>,
-              Cause: (one) => causeOf(one, project),
+              Cause: (one) => causeOf(one, all, project),
               ...(all.some(({ provenance }) => provenance) && {
                 Source: (one: ProjectRevision) => <Origin revision={one} />,
               }),
