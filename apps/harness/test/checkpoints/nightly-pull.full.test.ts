@@ -20,7 +20,12 @@ it.runIf(canRunWiki)(
     const failed = await nightlyWith("crashing");
     const ending = /run (flotilla .* --data \d+)\n$/;
     expect(failed).toMatchObject({ code: 1, stdout: expect.stringMatching(ending) });
-    await wiki.ok(`echo y | ${ending.exec(failed.stdout)[1]}`);
+    const [, command] = ending.exec(failed.stdout);
+
+    // The next night's run takes no checkpoint, and prints the same way back.
+    const repeated = await wiki.run("flotilla compose pull && flotilla compose up -d 2>&1");
+    expect(repeated).toMatchObject({ code: 1, stdout: expect.stringContaining(command) });
+    await wiki.ok(`echo y | ${command}`);
     expect(await contents()).toBe(second);
   },
 );

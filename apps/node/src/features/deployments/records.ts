@@ -128,7 +128,7 @@ const DeploymentSchema = fields({
   isUnattended: v.exactOptional(v.boolean()),
   /** The images that it replaces, if it is an update. Its action is then `up`. */
   updates: v.exactOptional(UpdatesSchema),
-  /** Where its undoing returns to, if it replaces a failed version as an update or after a checkpoint. */
+  /** Where its undoing returns to, if a failed version is deployed. See `describeUpdate`. */
   lastWorked: v.exactOptional(
     fields({ revision: v.number(), checkpointAt: v.exactOptional(v.number()) }),
   ),

@@ -170,17 +170,22 @@ function releasesVersion(project: string, { tasks }: Program, parts: Parts): boo
   );
 }
 
-/** Returns the images of an update, and the way back of an update or of an `up` with a checkpoint. */
+/**
+ * Returns the images of an update, and the way back from an earlier failure. An `up` without a
+ * checkpoint gets that only if it restores data, as when a nightly job repeats a failed `up`.
+ */
 async function describeUpdate(
   { program: { plan }, state: { project } }: Admitted,
   parts: Parts,
 ): Promise<Accepted["update"]> {
-  if (plan.updates === undefined && !plan.checkpoint?.revision) return undefined;
+  const isPlain = plan.updates === undefined && !plan.checkpoint?.revision;
+  if (isPlain && !parts.deployments.hasLastUpFailed(project)) return undefined;
   const lastWorked = lastWorkedOf(
     await parts.revisions.known(project),
     deployedGroups(project, parts),
     checkpointsOf(parts.view, project),
   );
+  if (isPlain && lastWorked?.checkpointAt === undefined) return undefined;
   if (plan.updates === undefined) return lastWorked && { lastWorked };
 
   // The caller has pulled the new images by now. A registry is asked only with the project's access.
