@@ -44,7 +44,7 @@ export async function update(
   const { revision, checkpointOf } = deployment;
   const lines = [
     `Project ${project} is updated.`,
-    ...(await undoLines(context, deployment, "To undo it")),
+    ...(await undoLines(context, deployment, () => "To undo it")),
   ];
   await output.show({ project, images, revision, checkpointOf }, () => `${lines.join("\n")}\n`);
 }

@@ -1,8 +1,11 @@
-import { ClientError, type DeploymentInfo } from "@flotilla/client";
+import { ClientError, type DeploymentInfo, type DeploymentPlan } from "@flotilla/client";
 import { ownUndoOf, type Undo, undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
+
+/** Returns the words that introduce a rollback with this plan. */
+type Purpose = (plan: DeploymentPlan) => string;
 
 /** Returns the command for a rollback. */
 function undoCommand(project: string, { revision, dataAt }: Undo): string {
@@ -10,12 +13,18 @@ function undoCommand(project: string, { revision, dataAt }: Undo): string {
   return `flotilla compose -p ${project} rollback ${option}${revision}`;
 }
 
+/** Names the data that a rollback would leave as it is. A default checkpoint may lack even the database. */
+function exceptionsText({ restoresData }: DeploymentPlan): string {
+  const names = restoresData?.omitted.map(({ name }) => name) ?? [];
+  return names.length === 0 ? "" : ` (except ${printable(names.join(", "))})`;
+}
+
 /** Returns a line that offers a rollback, or none if its planner refuses it. */
 async function offer(
   { api }: Context,
   project: string,
   undo: Undo,
-  purpose: string,
+  purpose: Purpose,
 ): Promise<string[]> {
   const { revision, dataAt } = undo;
   const request = {
@@ -24,8 +33,8 @@ async function offer(
     ...(dataAt !== undefined && { data: true }),
   } as const;
   try {
-    const { consequences = [] } = await api.deployments.plan(project, request);
-    return consequences.length > 0 ? [] : [`${purpose}: ${undoCommand(project, undo)}`];
+    const plan = await api.deployments.plan(project, request);
+    return plan.consequences?.length ? [] : [`${purpose(plan)}: ${undoCommand(project, undo)}`];
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     return [];
@@ -46,7 +55,7 @@ export async function earlierUndoLines(
     context,
     deployment.project,
     undo,
-    `To also undo the earlier failed deployment${loss}`,
+    () => `To also undo the earlier failed deployment${loss}`,
   );
 }
 
@@ -54,7 +63,7 @@ export async function earlierUndoLines(
 export async function undoLines(
   context: Context,
   deployment: DeploymentInfo,
-  purpose: string,
+  purpose: Purpose,
 ): Promise<string[]> {
   const own = ownUndoOf(deployment);
   const lines = own ? await offer(context, deployment.project, own, purpose) : [];
@@ -68,7 +77,8 @@ export async function checkpointUndoText(
 ): Promise<string> {
   const { action, phase, updates } = deployment;
   if (!undoWithData(deployment) || action !== "up" || phase !== "done" || updates) return "";
-  const lines = await undoLines(context, deployment, "To undo this up, with its data");
+  const purpose: Purpose = (plan) => `To undo this up, with its data${exceptionsText(plan)}`;
+  const lines = await undoLines(context, deployment, purpose);
   return lines.map((line) => `${line}\n`).join("");
 }
 
@@ -83,14 +93,14 @@ export async function checkpointUndoHint(
 
   const { revision } = own;
   try {
-    await api.deployments.plan(project, { action: "rollback", data: true, revision });
+    const plan = await api.deployments.plan(project, { action: "rollback", data: true, revision });
+    const restored = `the services and the data from before this ${action}${exceptionsText(plan)}`;
+    return `to return to ${restored}, run ${undoCommand(project, own)}`;
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     const history = `flotilla compose -p ${project} history`;
     return printable(`the checkpoint cannot be restored now: ${error.message}; see ${history}`);
   }
-  const command = undoCommand(project, own);
-  return `to return to the services and the data from before this ${action}, run ${command}`;
 }
 
 function undoWithData(deployment: DeploymentInfo): Undo | undefined {
