@@ -17,6 +17,8 @@ export interface CheckpointMachine extends CaptureMachine {
 export const PAUSED = "it was paused for a checkpoint";
 /** The same, while its data is replaced. */
 export const REPLACING = "its data is being put in place";
+/** Nobody has asked for a default checkpoint, so it is given up once its writers have waited for this long. */
+const DEFAULT_PAUSE_MS_MAX = 60_000;
 
 /**
  * Returns the capture of a record that has only this machine's parts. It fails as a whole, and also stops
@@ -25,7 +27,7 @@ export const REPLACING = "its data is being put in place";
 export function checkpointCapture(
   machine: CheckpointMachine,
   id: string,
-  { parts, staged, restore, revision }: CheckpointRecord,
+  { parts, staged, restore, revision, isDefault }: CheckpointRecord,
   signal: AbortSignal,
 ): Capture {
   const { disk } = machine;
@@ -52,6 +54,7 @@ export function checkpointCapture(
     signal,
     reason: restore ? REPLACING : PAUSED,
     alsoStops: replaced.length > 0 ? usesReplaced : undefined,
+    ...(isDefault && { pauseMsMax: DEFAULT_PAUSE_MS_MAX }),
     onFailure: (_part, error) => Promise.reject(error),
     onCleanupFailure(_part, error) {
       throw error;

@@ -237,7 +237,9 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
     const { pauseMsMax } = this.#plan;
     if (pauseMsMax === undefined || !this.#hasPausedUnits) return undefined;
 
-    const message = `its units would be paused for more than ${pauseMsMax / 60_000} minutes`;
+    const minutes = pauseMsMax / 60_000;
+    const limit = minutes === 1 ? "a minute" : `${minutes} minutes`;
+    const message = `its units would be paused for more than ${limit}`;
     const hint = "give the volume snapshots, or a dump command";
     const timer = setTimeout(() => {
       for (const { abort } of pending) abort.abort(new NodeError("failed", message, { hint }));

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { isWithin } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../../errors.js";
-import { diskUsage, ifMissing, type LocalVolumes } from "../../../volumes/index.js";
+import { canCopyLive, diskUsage, ifMissing, type LocalVolumes } from "../../../volumes/index.js";
 import type { CheckpointRecord, Part, Target } from "../../records.js";
 import { mountsWithin } from "../mounts.js";
 import { NoRoom, Room } from "../room.js";
@@ -32,6 +32,8 @@ interface SpaceCheck {
 
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
+/** The limit for data that a default checkpoint copies wholly in its pause. A gigabit link needs 10 s for it. */
+const PAUSED_BYTES_MAX = 2 ** 30;
 const ROLLBACK = "for the checkpoint and its rollback";
 const OPT_OUT =
   "leave it out with x-flotilla: { checkpoint: false } on its volume or mount in a Compose file, or with --leave-out of flotilla compose";
@@ -62,6 +64,8 @@ export class DiskSpace {
     await makeDirectories(volumes);
     await makeDirectories(checkpoints, 0o700);
 
+    if (isDefault) await this.#checkPause(parts, sizeOf);
+
     const checkWith = async (costOf: SpaceCheck["costOf"]): Promise<void> => {
       const room = new Room(signal, { sparesDisk: isDefault });
       const space = { room, sizeOf, costOf, volumes, checkpoints };
@@ -79,6 +83,18 @@ export class DiskSpace {
       );
     });
     return sizes;
+  }
+
+  /** Throws if the writers would pause for the whole copy of much data, such as that of an SMB share. */
+  async #checkPause(parts: readonly Part[], sizeOf: SpaceCheck["sizeOf"]): Promise<void> {
+    let bytes = 0;
+    for (const part of parts.filter(({ method }) => method === "copy")) {
+      const { path } = await this.#layout.liveFilesOf(part);
+      if (!(await canCopyLive(path))) bytes += await sizeOf(part);
+    }
+    if (bytes < PAUSED_BYTES_MAX) return;
+    const size = `${Math.round(bytes / 2 ** 30)} GiB`;
+    throw new NodeError("failed", `its writers would pause until all ${size} are copied`);
   }
 
   /** Throws unless the parts can be captured. Snapshots and hard links need no room for the files. */
