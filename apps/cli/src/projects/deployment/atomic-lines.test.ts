@@ -9,9 +9,10 @@ it.each([
   [WHOLE, { phase: "done" }, /^Project shop runs revision 4 again/],
   [
     PARTIAL,
-    { phase: "done" },
+    { phase: "done", revision: 6 },
     /partly rolled back.*\ndb was not rolled back, because web needs it$/,
   ],
+  [PARTIAL, { phase: "done" }, /^Project shop was not rolled back\.\ndb was not rolled back/],
   [
     WHOLE,
     { phase: "failed", failure: { message: "no image" } },
@@ -19,5 +20,12 @@ it.each([
   ],
   [{ kept: [], reason: "it is new" }, undefined, /^Project shop was not rolled back: it is new$/],
 ])("describes %j after the rollback %j", (undo, rollback, expected) => {
-  expect(atomicLines({ project: "shop", undo }, rollback).join("\n")).toMatch(expected);
+  expect(atomicLines({ project: "shop", undo, services: [] }, rollback).join("\n")).toMatch(
+    expected,
+  );
+});
+
+it("counts a service that has returned by itself", () => {
+  const failed = { project: "shop", undo: PARTIAL, services: [{ state: "reverted" }] };
+  expect(atomicLines(failed, { phase: "done" })[0]).toContain("was partly rolled back");
 });

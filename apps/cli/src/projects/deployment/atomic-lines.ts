@@ -3,7 +3,7 @@ import { printable } from "../../output/printable.js";
 
 /** Says what the cluster has undone of an atomic deployment that has failed, and what it could not. */
 export function atomicLines(
-  { project, undo }: DeploymentInfo,
+  { project, undo, services }: DeploymentInfo,
   rollback: DeploymentInfo | undefined,
 ): string[] {
   if (undo === undefined) return [];
@@ -19,6 +19,12 @@ export function atomicLines(
     return [`The rollback to revision ${revision} has failed: ${cause}`, ...exceptions].map(
       printable,
     );
+  }
+
+  const hasReturned =
+    rollback.revision !== undefined || services.some(({ state }) => state === "reverted");
+  if (!hasReturned && kept.length > 0) {
+    return [`Project ${project} was not rolled back.`, ...exceptions].map(printable);
   }
 
   const missed = (rollback.undone ?? []).map(({ message }) => message);

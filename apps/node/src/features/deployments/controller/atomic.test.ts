@@ -2,6 +2,7 @@ import { renderDefinition } from "@flotilla/units/internal";
 import { expect, it, vi } from "vitest";
 import { service, startWorld, TENANT } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
+import { announcementsAfter } from "../../../state/announcements.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
 
 const DATA = "Volume=shop_data:/data";
@@ -73,9 +74,19 @@ it("keeps a new image that may have migrated its data, and what that needs", asy
   expect(rollback.phase).toBe("done");
   expect(versions(world)).toEqual(["api 1", "cache 2", "web 2", "worker 1"]);
   expect(world.events).not.toContain("start web@1 v1");
+  expect(announcementsAfter(world.view, 0).at(-1).what).toBe(
+    "admin has rolled it back to revision 1, except for web, cache",
+  );
 
   await world.deploy({ action: "rollback" });
   expect(versions(world)).toEqual(["api 1", "web 1", "worker 1"]);
+});
+
+it("announces no rollback if the only changed service keeps its version", async () => {
+  const world = await withNewImage(at(1, "web", { lines: DATA }));
+  await failAtomically(world, at(2, "web", { lines: DATA, act: "fail" }));
+  expect(versions(world)).toEqual(["web 2"]);
+  expect(announcementsAfter(world.view, 0).map(({ code }) => code)).toEqual(["release-failed"]);
 });
 
 it("returns a service with data if its failure_action asks for that", async () => {

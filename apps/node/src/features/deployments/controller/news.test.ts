@@ -30,6 +30,14 @@ it("records a failed release and its rollback once each, also under a new leader
   ]);
 });
 
+it("announces no rollback that has changed nothing", async () => {
+  const world = await startWorld();
+  await world.up([web(1)]);
+  await world.up([web(2, { act: "fail" })]);
+  expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
+  expect(announcementsAfter(world.view, 0).map(({ code }) => code)).toEqual(["release-failed"]);
+});
+
 it("keeps the newest hundred events", async () => {
   const world = await startWorld();
   for (let count = 1; count <= 103; count++) {

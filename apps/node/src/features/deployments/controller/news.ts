@@ -1,6 +1,7 @@
 import type { News } from "../../../state/announcements.js";
 import { displayName } from "../../images/index.js";
-import type { DeploymentRecord } from "../records.js";
+import { isChange } from "../plan/task-services.js";
+import type { DeploymentRecord, TaskRecord } from "../records.js";
 
 /** Describes the end of a deployment, if the receivers of alerts should hear of it. */
 export function newsOf(project: string, record: DeploymentRecord): News | undefined {
@@ -25,9 +26,20 @@ export function newsOf(project: string, record: DeploymentRecord): News | undefi
     return { code: "release-failed", severity: "error", where, what, hint };
   }
 
-  if (!restores || (phase !== "done" && !hasRestoredData)) return undefined;
-  const what = `${author} has rolled it back to revision ${restores}${data}`;
+  const hasChangedService = phase === "done" && tasks.some(isServiceChange);
+  if (!restores || !(hasChangedService || hasRestoredData)) return undefined;
+  const what = `${author} has rolled it back to revision ${restores}${data}${exceptionsOf(record)}`;
   return { code: "release-undone", severity: "warning", where, what };
+}
+
+function isServiceChange(task: TaskRecord): boolean {
+  return task.service !== "" && isChange(task);
+}
+
+/** Describes the services that a rollback has kept, and the work that it has left undone. */
+function exceptionsOf({ undoes, undone = [] }: DeploymentRecord): string {
+  const kept = undoes?.keeps.length ? `, except for ${undoes.keeps.join(", ")}` : "";
+  return [kept, ...undone.map(({ message }) => message)].join("; ");
 }
 
 function describeUpdates(updates: NonNullable<DeploymentRecord["updates"]>): string {
