@@ -66,6 +66,8 @@ export interface FailedRun {
   readonly launch: string;
   /** `never`: the failure is recorded. `if-moved`: only its machine knows. `soon`: it is being retried. */
   readonly repeats: "never" | "if-moved" | "soon";
+  /** Its machine went down during the run. Another machine may report that result. */
+  readonly isInterrupted?: boolean;
 }
 
 /** One run of a job. Times are milliseconds since the epoch. */

@@ -216,6 +216,16 @@ it("blames a full disk for a manager that has dropped out, and for units that fa
   ]);
 });
 
+it("does not blame an interrupted run on the machine that reports it", () => {
+  const run = { type: "failed", repeats: "never", isInterrupted: true };
+  const units = [{ name: "export.service", desired: "launched", run }];
+  const states = [{ name: "export.service", machine: "n2", active: "failed", sub: "failed" }];
+  const reports = { reports: ["n1", "n2", "n3"].map((name) => report(name)), silent: [] };
+  expect(diagnose(cluster, reports, { units, states })).toMatchObject([
+    { code: "unit-failed", what: "was interrupted, because its machine went down" },
+  ]);
+});
+
 it("says since when a manager is down, and names it in the command that removes it", () => {
   const findings = [{ code: "machine-down", where: "n3", what: "is down since noon" }];
   const all = diagnose(

@@ -3,7 +3,7 @@ import type { MachineReport } from "../api/reports.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { composeServiceOf } from "../status/container-name.js";
 import { runStatus } from "../status/container-status.js";
-import { judgeContainer } from "../status/container-verdict.js";
+import { interruptionOf, judgeContainer } from "../status/container-verdict.js";
 import { failureCauseOf, startObstacleOf } from "../status/readiness.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
@@ -41,12 +41,15 @@ export function unitFindings(
     // A run that is being replaced may fail as it stops, which says nothing about the next.
     if (problem === undefined || unit?.replacing) continue;
 
+    // The machine that reports an interrupted run need not be the one that ran it.
+    const interruption = unit && interruptionOf(unit);
     findings.push({
       severity,
       where: state.name,
       ...problem,
       hint: `flotilla status ${state.name}`,
       ...(unit && composeTexts(unit, state, machine)),
+      ...(interruption && { what: interruption }),
       ...(unit?.global && { key: state.machine.slice(0, 8) }),
       causedBy: [
         {

@@ -51,7 +51,9 @@ function judge({ unit, state }: PlacedUnit, pod: UnitInfo | undefined): Judgemen
     const shown = status === "restarting" ? status : "failed";
     return { status: shown, problem: "failed", reason: `cannot start: ${obstacle}` };
   }
-  if (status === "failed") return { status, problem: "failed", reason: failureOf(state) };
+  if (status === "failed") {
+    return { status, problem: "failed", reason: interruptionOf(unit) ?? failureOf(state) };
+  }
   if (state !== undefined && isCrashing(status, state)) {
     return { status: "restarting", problem: "crashing", reason: crashesOf(state) };
   }
@@ -64,6 +66,12 @@ function isCrashing(status: ContainerStatus, state: UnitStateInfo): boolean {
   if (failureCauseOf(state) === "crash-loop" || state.recentCrashes !== undefined) return true;
   // Some workers exit after a batch of work, and leave the rest to their restart policy.
   return status === "restarting" && state.container?.exitCode !== 0;
+}
+
+/** Returns the reason for a run that has ended with its machine. The exit code of such a run is not the program's. */
+export function interruptionOf({ run }: UnitInfo): string | undefined {
+  if (run?.type !== "failed" || !run.isInterrupted) return undefined;
+  return "was interrupted, because its machine went down";
 }
 
 function failureOf(state: UnitStateInfo | undefined): string {

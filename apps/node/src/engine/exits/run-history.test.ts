@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
 import { launchOf } from "../../state/runs/launch.js";
+import { runOf } from "../../state/runs/run.js";
 import { currentRunOf, runsOf } from "../../state/runs/run-record.js";
 import { Registry } from "../../state/writes/registry.js";
 import { decisions } from "../placement/decisions.js";
@@ -85,4 +86,5 @@ it.for([
     false,
     result,
   ]);
+  expect(runOf(view, JOB).isInterrupted).toBe(result && true);
 });

@@ -110,7 +110,10 @@ function recordedResult(
 ): UnitRun | undefined {
   if (outcome === undefined) return undefined;
   const { result, as = "command", endedAt: at = 0 } = outcome;
-  if (result !== "succeeded") return { type: "failed", launch, repeats: "never" };
+  if (result !== "succeeded") {
+    const isInterrupted = result === "interrupted";
+    return { type: "failed", launch, repeats: "never", ...(isInterrupted && { isInterrupted }) };
+  }
   if (as !== "job") return { type: "succeeded", launch, as };
   return { type: "succeeded", launch, as, machine, at, ...(inputs && { inputs }) };
 }
