@@ -106,6 +106,26 @@ it.each([
   expect(printed.at(-1)).toContain(outcome);
 });
 
+it("drain does not say that a job has moved if it has ended on the machine", async () => {
+  const runs = [{ type: "running" }, { type: "succeeded", as: "container" }];
+  let look = 0;
+  const job = () => ({ name: "job.service", target: "a", run: runs[Math.min(look, 1)] });
+  const { context, printed } = contextOf({
+    machines: async () => MACHINES,
+    setAvailability: async () => void look++,
+    plan: async () => ({ moves: [] }),
+    explain: async () => ({ machines: [] }),
+    volumes: { list: async () => [] },
+    findUnit: async () => job(),
+    units: async () => [job()],
+    states: async () => [],
+  });
+  const program = new Command();
+  addAvailability(program, () => context);
+  await program.parseAsync(["drain", "n-a"], { from: "user" });
+  expect(printed[0]).toBe("Unit job.service has ended on n-a");
+});
+
 it("drain waits until the volume of a stopped unit has left", async () => {
   const [printed, looks] = await run("drain n-a", "table", 4);
   expect(looks).toBe(5);

@@ -303,7 +303,10 @@ async function unitsWithMovingData({ api }: Context, machine: string): Promise<s
 }
 
 async function whereTo(context: Context, unit: string, { name }: MachineInfo): Promise<string> {
-  const { target } = (await context.api.findUnit(unit)) ?? {};
+  const found = await context.api.findUnit(unit);
+  if (found !== undefined && staysFinished(found)) return `Unit ${unit} has ended on ${name}\n`;
+
+  const target = found?.target;
   const to = target === undefined ? "" : ` to ${(await machineNames(context))(target)}`;
   return `Unit ${unit} moves from ${name}${to}\n`;
 }

@@ -13,6 +13,14 @@ it("does not call a project up if a container that only had to start has failed"
   );
 });
 
+it("does not report the last run of a scheduled job that it has left alone", () => {
+  const services = [{ service: "report", action: "none" }];
+  const containers = [{ service: "report", name: "report-1", status: "failed" }];
+  expect(summaryText({ ...RESULT, deployment: { services, containers } }, {})).toBe(
+    "Project shop is up.\n",
+  );
+});
+
 it.each([
   [true, undefined, "Project shop is up.\n"],
   [true, false, "Project shop is started.\n"],

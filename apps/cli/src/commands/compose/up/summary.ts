@@ -18,9 +18,13 @@ function outcomeOf(
   { deployment, isChanged }: DeployResult,
   { wait }: Pick<UpChoices, "wait">,
 ): string {
-  // A container that only had to start may have failed.
-  const failed = (deployment?.containers ?? [])
-    .filter(({ status }) => status === "failed")
+  // A container that only had to start may have failed. A scheduled job's last run is not this command's.
+  const { services = [], containers = [] } = deployment ?? {};
+  const untouched = services
+    .filter(({ action }) => action === "none")
+    .map(({ service }) => service);
+  const failed = containers
+    .filter(({ service, status }) => status === "failed" && !untouched.includes(service))
     .map((container) => printable(shownName(container)));
   if (failed.length > 0) return `was started, but ${[...new Set(failed)].join(", ")} failed`;
   if (!isChanged) return "is up to date";

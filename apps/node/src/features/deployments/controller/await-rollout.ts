@@ -61,8 +61,11 @@ export function awaitRollout(
     failure: {
       code: "rollout-failed",
       message: isKept ? cause : `${cause}; ${outcome}`,
-      ...(!failure?.untouched && { hint: isKept ? `${logs}; ${wayBack}` : logs }),
-      ...placeOf(failure),
+      // The log of a container that keeps running says nothing about the refusal.
+      ...(!failure?.untouched && {
+        hint: isKept ? `${logs}; ${wayBack}` : logs,
+        ...placeOf(failure),
+      }),
       replaced: phase !== "failed",
     },
   };
