@@ -12,6 +12,7 @@ import { HostUnits } from "./starts/host-units.js";
 import { PreparationFailures } from "./starts/preparation-failures.js";
 import { StartGate } from "./starts/start-gate.js";
 import { CreationLog } from "./status/creation-log.js";
+import { LoopLog } from "./status/loop-log.js";
 import type { MachineUnitsOptions } from "./unit-context.js";
 
 /** The options of {@link startMachineUnits}. */
@@ -33,6 +34,7 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
   let units: MachineUnits | undefined;
 
   const creations = await CreationLog.open(directory.path, log);
+  const loops = await LoopLog.open(directory.path, log);
 
   // A new run log is filled from the saved view. Read that now, because the daemon soon replaces it.
   const runLog = await RunLog.open(directory.path, log);
@@ -84,6 +86,7 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
     host,
     runLog,
     creations,
+    loops,
     startGate,
     failures,
     hostUnits,

@@ -18,6 +18,7 @@ import type { HostUnits } from "./starts/host-units.js";
 import type { PreparationFailures } from "./starts/preparation-failures.js";
 import type { StartGate } from "./starts/start-gate.js";
 import type { CreationLog } from "./status/creation-log.js";
+import type { LoopLog } from "./status/loop-log.js";
 import type { AheadHook } from "./stops/prepare-ahead.js";
 import type { ProxyDrain } from "./traffic/leaving-units.js";
 
@@ -48,6 +49,7 @@ export interface Supervision {
   readonly host: UnitHost;
   readonly runLog: RunLog;
   readonly creations: CreationLog;
+  readonly loops: LoopLog;
   readonly startGate: StartGate;
   readonly failures: PreparationFailures;
   readonly hostUnits: HostUnits;

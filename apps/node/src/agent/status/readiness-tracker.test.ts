@@ -15,6 +15,7 @@ function launched({ isRetry = false, name = "web.service", ...given } = {}) {
   const facts = { loaded, awaitsPorts: false, gaveUp: false, ...given };
   let status = { name, restarts: 0 };
   let tracker: ReadinessTracker;
+  let loops = new Map();
 
   const publish = () => {
     const judgement = tracker.judge({ ...facts, status });
@@ -47,13 +48,22 @@ function launched({ isRetry = false, name = "web.service", ...given } = {}) {
       unit.start(status.restarts + 1);
     },
     restartDaemon() {
+      // Only the copy outlasts the old daemon.
+      loops = new Map(loops);
       tracker?.forget(name);
       tracker = new ReadinessTracker({
+        loops,
         publishedOf: () => unit.state,
         isRetry: () => isRetry,
         onDue: publish,
       });
       if (unit.state) publish();
+    },
+    reboot(launch = "h") {
+      unit.state = undefined;
+      unit.restartDaemon();
+      loaded.launch = launch;
+      unit.start();
     },
   };
   unit.restartDaemon();
@@ -207,6 +217,25 @@ describe("crashes", () => {
     unit.wait(20);
     unit.restartDaemon();
     expectStableAfter(unit, 40, "crash-loop");
+  });
+
+  it("stay a loop after a reboot, until it has settled once", () => {
+    const unit = launched();
+    for (const seconds of [25, 25, 25]) unit.crashesAfter(seconds);
+    unit.reboot();
+    unit.crashesAfter(25);
+    expectStableAfter(unit, 60, "crash-loop");
+    unit.crashesAfter(100);
+    expect(unit.verdict).toBe("serving");
+    unit.reboot();
+    expectStableAfter(unit, 1, "serving");
+  });
+
+  it("are no loop of the next launch after a reboot", () => {
+    const unit = launched();
+    for (const seconds of [25, 25, 25]) unit.crashesAfter(seconds);
+    unit.reboot("h/next");
+    expectStableAfter(unit, 1, "serving");
   });
 
   it("stay a loop through a retry on the same machine", () => {

@@ -18,6 +18,7 @@ import {
   type UnitFacts,
   type Verdict,
 } from "./judge-readiness.js";
+import type { Loop, LoopLog } from "./loop-log.js";
 import { cannotRunProblem } from "./obstacles.js";
 
 /** The longest time that crashes add without being a loop. */
@@ -29,6 +30,7 @@ const MISSING_MS = 4_000;
 export interface ReadinessTrackerOptions {
   /** Returns the state that this machine has published, which may be the previous daemon's. */
   readonly publishedOf: (unit: string) => StateRecord | undefined;
+  readonly loops: Pick<LoopLog, "get" | "set">;
   /** Tells whether the leader has placed a launch here because a machine had given up on it. */
   readonly isRetry: (unit: string, launch: string) => boolean;
   /** Called when the passing of time has changed a unit's verdict. */
@@ -53,6 +55,8 @@ interface Memory {
   checkedLaunch: string | undefined;
   /** The launch that a machine has given up on, until it has settled. */
   retriedLaunch: string | undefined;
+  /** The loop that it was in before a reboot, until it has settled or has crashed into a new one. */
+  earlierLoop: Loop | undefined;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -111,7 +115,13 @@ export class ReadinessTracker {
     const isStillRetried = isRetried && !(hasLasted(RECOVERED_MS) && passesCheck);
     if (isRetried && !isStillRetried) memory.retriedLaunch = undefined;
 
-    const isLooping = isStillRetried || (loopSettleMs !== undefined && !hasLasted(loopSettleMs));
+    const loop = loopOf(memory, loaded.launch, loopSettleMs);
+    const isInLoop = loop !== undefined && !hasLasted(loop.settleMs);
+    if (loaded.launch !== undefined) {
+      this.#options.loops.set(status.name, isInLoop ? loop : undefined);
+      if (!isInLoop || loopSettleMs !== undefined) memory.earlierLoop = undefined;
+    }
+
     const missingLeftMs = MISSING_MS - missingMsOf(memory, facts);
     if (loaded.started === "missing" && missingLeftMs > 0) pendingMs.push(missingLeftMs);
 
@@ -119,7 +129,7 @@ export class ReadinessTracker {
     const verdict = judgeReadiness(facts, {
       hasLasted: isProven,
       hasMissedUnit: missingLeftMs <= 0,
-      isLooping,
+      isLooping: isStillRetried || isInLoop,
       cannotRun: memory.cannotRun,
     });
     const hasRecovered = crashes === undefined || staysDown(status) || hasLasted(crashes.settleMs);
@@ -134,6 +144,7 @@ export class ReadinessTracker {
     clearTimeout(this.#memories.get(unit)?.timer);
     this.#memories.delete(unit);
     this.#streaks.forget(unit);
+    this.#options.loops.set(unit, undefined);
   }
 
   #noteRetry(memory: Memory, { status, loaded: { launch }, gaveUp }: UnitFacts): void {
@@ -170,11 +181,22 @@ export class ReadinessTracker {
       missingSinceMs: undefined,
       checkedLaunch: undefined,
       retriedLaunch: undefined,
+      earlierLoop: this.#options.loops.get(unit),
       timer: undefined,
     };
     this.#memories.set(unit, memory);
     return memory;
   }
+}
+
+/** Returns the latest loop of a launch. `settleMs` is that of the crashes which this daemon knows. */
+function loopOf(
+  { earlierLoop }: Memory,
+  launch: string | undefined,
+  settleMs: number | undefined,
+): Loop | undefined {
+  if (settleMs !== undefined) return { launch: launch ?? "", settleMs };
+  return earlierLoop?.launch === launch ? earlierLoop : undefined;
 }
 
 /** Returns for how long a unit has lacked one that it requires. Each further attempt continues that time. */

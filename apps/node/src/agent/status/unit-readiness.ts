@@ -30,6 +30,7 @@ export class UnitReadiness {
     this.#options = options;
     this.#tracker = new ReadinessTracker({
       publishedOf: (name) => publishedState(context, name),
+      loops: context.loops,
       isRetry: (name, launch) => this.#isRetry(name, launch),
       onDue: (name) => {
         options.onChange(name);
