@@ -64,7 +64,7 @@ export interface StandbyInfo {
   readonly lagMs?: number;
   /** The longest span of writes that a promotion can lose. Absent if there is nothing to promote. */
   readonly lossMs?: number;
-  /** The last five, newest first. */
+  /** The last five, and up to 100 whose lost writes nobody has acknowledged. The newest is first. */
   readonly failovers: Failover[];
 }
 

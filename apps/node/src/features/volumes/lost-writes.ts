@@ -7,6 +7,24 @@ import type { VolumeCopy } from "./copies.js";
 
 type Failover = NonNullable<Records["volume"]["failovers"]>[number];
 
+const CODE = "volume-writes-lost";
+const RECENT_FAILOVERS = 5;
+const FAILOVERS_MAX = 100;
+
+/** Returns the failovers that a volume's record keeps: the latest, and those with an unacknowledged loss. */
+export function keptFailovers(
+  view: ClusterView,
+  volume: string,
+  newestFirst: readonly Failover[],
+): Failover[] {
+  const accepted = new Set(view.records.acceptedFinding.values().map(({ value }) => value.id));
+  const isUnacknowledged = (failover: Failover): boolean =>
+    failover.snapshotAt !== undefined && !accepted.has(findingIdOf(volume, failover));
+  return newestFirst
+    .filter((failover, index) => index < RECENT_FAILOVERS || isUnacknowledged(failover))
+    .slice(0, FAILOVERS_MAX);
+}
+
 /** Returns the failover that has replaced a copy, if that copy has writes which the volume lacks. */
 export function lossOfCopy(
   view: ClusterView,
@@ -42,12 +60,11 @@ export function lostWriteFindings(
       const copy = volumes.find(
         (one) => one.name === name && one.machine === from && one.lostWritesAfter === snapshotAt,
       );
-      const code = "volume-writes-lost";
-      const accept = `flotilla doctor accept ${code}:${name}:${at} acknowledges the loss`;
+      const accept = `flotilla doctor accept ${findingIdOf(name, failover)} acknowledges the loss`;
       const hint = copy ? `${readingHint(copy)}; ${accept}` : accept;
       return {
         severity: "error",
-        code,
+        code: CODE,
         where: name,
         key: `${at}`,
         what: describe(view, failover),
@@ -66,6 +83,10 @@ export function holderText({ machineName }: VolumeInfo, after: number): string {
 export function readingHint({ name, id, machineName, machineUp }: VolumeInfo): string {
   const command = `flotilla volume backup ${name}@${id} lost.tar saves the copy that has them`;
   return machineUp ? command : `once ${machineName} is back, ${command}`;
+}
+
+function findingIdOf(volume: string, { at }: Failover): string {
+  return `${CODE}:${volume}:${at}`;
 }
 
 function describe(view: ClusterView, { from, to, snapshotAt, lossMs }: Failover): string {

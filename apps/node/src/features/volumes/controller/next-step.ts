@@ -55,8 +55,6 @@ export function nextStep(move: VolumeMove, facts: MoveFacts): MoveStep {
   return { type: !warming && stopsFirst && facts.workersHaveStopped ? "stop-rest" : "wait" };
 }
 
-const FAILOVERS_KEPT = 5;
-
 /**
  * Returns a volume's record after the switch to a new copy, in a new epoch. If the copy was made from
  * the standby snapshot `base`, the former machine has that too, and becomes the standby.
@@ -89,8 +87,7 @@ export function switchedHome(
       loss.snapshotAt = timeOfId(snapshot);
       loss.lossMs = Math.max(0, now - loss.snapshotAt);
     }
-    const all = [{ ...loss, at: now, from, to }, ...(known.failovers ?? [])];
-    home.failovers = all.slice(0, FAILOVERS_KEPT);
+    home.failovers = [{ ...loss, at: now, from, to }, ...(known.failovers ?? [])];
   }
   return home;
 }

@@ -6,7 +6,7 @@ import { withContainers } from "../../../state/units/pods.js";
 import { putOp } from "../../../state/writes/registry.js";
 import type { VolumeContext } from "../context.js";
 import { type CopyName, copyKey } from "../copies.js";
-import { failoverNews } from "../lost-writes.js";
+import { failoverNews, keptFailovers } from "../lost-writes.js";
 import type { VolumeMove } from "../placement.js";
 import { stickyRecord } from "./binder.js";
 import { switchedHome } from "./next-step.js";
@@ -87,7 +87,9 @@ function nextHome(
   // An orphaned copy that takes effect again has been written to since it was promoted.
   const base = isFromSnapshot ? made?.base : undefined;
   const { machineName } = stickyRecord(view, move.to);
-  return switchedHome(view.records.volume.get(name)?.value, move, { id, machineName, base }, now);
+  const known = view.records.volume.get(name)?.value;
+  const home = switchedHome(known, move, { id, machineName, base }, now);
+  return home.failovers ? { ...home, failovers: keptFailovers(view, name, home.failovers) } : home;
 }
 
 /** Announces a failover or the restore of a snapshot, once for all of its volumes. */
