@@ -45,6 +45,13 @@ describe("a checkpoint", () => {
     expect((await world.revisions.list("shop"))[0].checkpoint).toMatchObject({ sizeBytes: 300 });
   });
 
+  it("announces no pause of a stopped service", async () => {
+    const world = await deployed();
+    await world.put("desired", "shop-web@1.service", { state: "loaded" });
+    const { checkpoint } = await world.plan({ action: "up", services: shop(2), checkpoint: true });
+    expect(checkpoint.data.map(({ writers }) => writers)).toEqual([["db"], [], []]);
+  });
+
   it("says what it leaves out, and why there is none", async () => {
     const world = await startCheckpointWorld();
     await world.addVolume("outside", "m1", {}, null);

@@ -158,6 +158,15 @@ describe("the backup settings of a subpath", () => {
   });
 });
 
+it("does not count a path that no service mounts as data that a rollback lacks", async () => {
+  const world = await startCheckpointWorld();
+  await world.addVolume("shop_script", "m1", { path: "/home/me/upgrade.sh" });
+  await world.up(shop(1));
+  await world.up(shop(2), { checkpoint: true });
+  const { checkpoint, restoresData } = await world.plan(ROLLBACK);
+  expect([namesIn(checkpoint.omitted), restoresData.omitted]).toEqual([["shop_script"], []]);
+});
+
 it("names the writable uploads that a checkpoint, a rollback and a copy leave out", async () => {
   const world = await startCheckpointWorld();
   const lines = ["/app/db.json", "/etc/app", "/app/app.yml", "/app/static:ro"]

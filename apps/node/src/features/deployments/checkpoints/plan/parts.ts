@@ -59,12 +59,12 @@ export function describeParts(
   options: PlanOptions,
 ): CheckpointData[] {
   const map = new DataMap(options);
+  const launched = units.filter(
+    ({ role, desired, finished }) => role !== "template" && desired === "launched" && !finished,
+  );
   return parts.map((part) => {
     const { name, machine, path, method, pause } = part;
-    const own = units.filter(
-      ({ model, role, finished }) =>
-        model && role !== "template" && !finished && map.writes(model, [part]),
-    );
+    const own = launched.filter(({ model }) => model && map.writes(model, [part]));
     const others = (units.length === 0 ? [] : map.overlapping(part))
       .filter(({ unit, writable }) => writable && !units.some(({ name }) => name === unit))
       .map(({ unit }) => (options.seesAll ? unit : "a unit outside the project"));

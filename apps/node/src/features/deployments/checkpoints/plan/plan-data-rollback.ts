@@ -49,6 +49,7 @@ import {
   type PlanOptions,
   READ_ONLY,
   selectData,
+  UNMOUNTED,
 } from "./select-data.js";
 
 /**
@@ -134,6 +135,7 @@ export async function planDataRollback(
   );
 
   // The plan names what is kept, what is restored, and what is neither.
+  const mounted = left.filter(({ reason }) => reason !== UNMOUNTED);
   const gone = incoming
     .flatMap(({ members }) => members.flatMap(({ model }) => volumesOf(model)))
     .filter((name) => !view.records.volume.has(name) && !isRestored({ name }));
@@ -146,7 +148,7 @@ export async function planDataRollback(
     restoresData: {
       at: checkpoint.at,
       data: describeParts(restored, state.units, options),
-      omitted: notRestored(others, left, gone),
+      omitted: notRestored(others, mounted, gone),
       ...(offers.length > 0 && { offers }),
     },
   });

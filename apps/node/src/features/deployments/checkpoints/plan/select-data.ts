@@ -96,6 +96,9 @@ const OPTED_OUT = "it has checkpoint: false";
 /** The reason for which a checkpoint leaves out a path that only the user changes. */
 export const READ_ONLY = "no container writes to it";
 
+/** The reason for which it leaves out a path that neither a deployed nor an incoming service mounts. */
+export const UNMOUNTED = "no service mounts it any more";
+
 /** Lists the volumes and host paths that a checkpoint of a project holds, and those that it does not. */
 export function selectData(
   project: string,
@@ -294,7 +297,7 @@ function whyNotKept(
   if (!isOwn || (type === "volume" && !owner && !projects.includes(project)))
     return "it is external";
   // The user may have renamed or deleted such a path.
-  if (path !== undefined && entry.isRetired) return "no service mounts it any more";
+  if (path !== undefined && entry.isRetired) return UNMOUNTED;
   // A restore would undo the user's own changes to such a path.
   const isReadOnly = !isWritten && (type === "path" || (path !== undefined && !isForCopy));
   return reason ?? (isReadOnly ? READ_ONLY : undefined);
