@@ -55,6 +55,11 @@ export const PROGRAMS = {
   "oauth2-proxy": { builds: [conda("7.15.1", "full")], note: COMPARED },
   rclone: { builds: [conda("1.73.3", "full")], note: COMPARED },
   traefik: { builds: [conda("3.7.1", "full")], note: COMPARED },
+  postgres: {
+    packageName: "postgresql",
+    builds: [debian12("15"), conda("18.6", "full")],
+    note: "The test of the guide to a major upgrade goes from one to the other.",
+  },
   quadlet: {
     packageName: "podman",
     folder: "usr/libexec/podman",

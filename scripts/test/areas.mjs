@@ -49,7 +49,7 @@ export const AREAS = {
     tests: [
       harnessTests("compose checkpoints projects applications simulation operator planned soak"),
       harnessTests("dashboard/image-updates disk/ageing ingress/in-place ingress/options"),
-      harnessTests("network/replacement folders"),
+      harnessTests("network/replacement folders docs/upgrade-postgresql"),
       daemonTests("claims finished ingress"),
     ],
   },
@@ -219,7 +219,11 @@ export const AREAS = {
     ],
   },
   "the tutorial and the examples": {
-    sources: ["docs/start/getting-started.md", "examples", harness("demo"), scripts("start")],
+    sources: [
+      ["docs/start/getting-started.md", "docs/data/upgrade-postgresql.md", "examples"],
+      harness("demo"),
+      scripts("start"),
+    ],
     tests: [
       harnessTests("docs demo compose/ci-example compose/guide compose/postgres-ha"),
       harnessTests("units/containers packages/orchestrator"),

@@ -1,51 +1,20 @@
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { TestNetwork } from "@flotilla/test-support";
-import { marked } from "marked";
 import { expect, onTestFinished } from "vitest";
 import {
   assembleDebianRoot,
   hasDebianApplication,
 } from "../../../../packages/container/test/debian-roots.js";
-import { REPOSITORY } from "../../src/cluster/executables.js";
 import { FLOTILLA } from "../../src/index.js";
 import { writeFiles } from "../images/support.js";
 import { canRunIngress, startPebble } from "../ingress/pebble.js";
 import { canRunNetworkCluster, NetworkCluster } from "../network/cluster.js";
 import { run } from "../run.js";
+import { linePattern, type Step } from "./steps.js";
 
 export const canFollowTutorial =
   canRunNetworkCluster && canRunIngress && hasDebianApplication("nginx");
-
-type Step = { file: string; text: string } | { command: string; output: string[] };
-
-/**
- * Reads the steps of docs/start/getting-started.md. A block after a paragraph that ends in "`NAME`:" is
- * a file to save. In a console block, each `$` line is a command, followed by lines that it must print.
- */
-export function readSteps(): Step[] {
-  const page = readFileSync(join(REPOSITORY, "docs/start/getting-started.md"), "utf8");
-  const tokens = marked.lexer(page).filter(({ type }) => type !== "space");
-  return tokens.flatMap((token, i): Step[] => {
-    if (token.type !== "code") return [];
-    if (token.lang !== "console") {
-      const file = /`([\w.]+)`:$/.exec(tokens[i - 1].raw.trim())?.[1];
-      return file === undefined ? [] : [{ file, text: token.text }];
-    }
-    const [, ...steps] = token.text.split(/^\$ /m);
-    return steps.map((step) => {
-      const [command, ...output] = step.trimEnd().split("\n");
-      return { command, output };
-    });
-  });
-}
-
-/** `…` matches any text within the line, and spaces match any blanks. */
-function linePattern(line: string): RegExp {
-  const literal = (text: string) =>
-    text.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll(/ +/g, "[ \\t]+");
-  return new RegExp(`^${line.split(/ *… */).map(literal).join(".*")} *$`, "m");
-}
 
 const NGINX_SETTINGS = `user www-data;
 events {}
