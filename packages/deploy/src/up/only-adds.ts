@@ -26,12 +26,9 @@ export async function requireOnlyAdditions(
   );
   if (mounted !== undefined) {
     const cause = `these files would move the data of ${mounted.shown}, which deployed services mount`;
-    throw new DeployError(
-      "data-conflict",
-      `cannot create ${mounted.services.join(", ")}: ${cause}`,
-      {
-        hint: "if the files are right, run flotilla compose up first",
-      },
-    );
+    const created = services.flatMap(({ service, action }) => (action === "create" ? service : []));
+    throw new DeployError("data-conflict", `cannot create ${created.join(", ")}: ${cause}`, {
+      hint: "if the files are right, run flotilla compose up first",
+    });
   }
 }
