@@ -242,14 +242,17 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
   });
 
   it("speaks Compose, and shows a limited user one project without a refused request", async () => {
-    const deploy = async (project, services) => {
-      const unit = Object.keys(services).map((name) => `${project}-${name}`);
-      await api.projects.addResources(project, { defines: { unit } });
-      for (const [name, more] of Object.entries(services)) {
-        const content = service(project, name, more);
-        await api.put(`${project}-${name}@.service`, { content, desired: "inactive" });
-        await api.put(`${project}-${name}@1.service`, { desired: "launched" });
-      }
+    const deploy = async (project, lines) => {
+      const services = Object.entries(lines).map(([name, more]) => ({
+        unit: `${project}-${name}@.service`,
+        content: service(project, name, more),
+        instances: [`${project}-${name}@1.service`],
+      }));
+      const defines = { unit: Object.keys(lines).map((name) => `${project}-${name}`) };
+      const request = { action: "up", services, defines, until: "launched" };
+      await api.deployments.submit(project, "first-up", { request });
+      const states = await Array.fromAsync(api.deployments.follow(project, "first-up"));
+      expect(states.at(-1)).toMatchObject({ phase: "done" });
     };
     await deploy("blog", { db: "" });
     await deploy("shop", {
