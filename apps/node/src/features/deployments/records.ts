@@ -157,6 +157,8 @@ const DeploymentSchema = fields({
   /** Milliseconds since the epoch. Absent in the records of earlier releases. */
   endedAt: v.exactOptional(v.number()),
   restores: v.exactOptional(v.number()),
+  /** The volumes and host paths that it leaves as they are, if it is a rollback with data. */
+  notRestored: v.exactOptional(v.array(v.string())),
   /** The revision that was stored when it was accepted. */
   revision: v.exactOptional(v.number()),
   /** The revision whose checkpoint it takes. */

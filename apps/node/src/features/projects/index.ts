@@ -43,6 +43,7 @@ export {
   versionOf,
 } from "./revisions/deployed-state.js";
 export type { Origin, RevisionListing, StoredRevision } from "./revisions/records.js";
+export { restoreOf } from "./revisions/restore.js";
 export { lastFilesKey, retainedBy } from "./revisions/retention.js";
 export type { Acceptance } from "./revisions/revision-log.js";
 export { nameOf } from "./routes.js";

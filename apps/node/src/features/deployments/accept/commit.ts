@@ -108,7 +108,8 @@ function submittedFields({
   const keepsVersions =
     request.action === "up" && request.services.some(({ recreate }) => recreate === "never");
   const isAtomic = request.action === "up" && request.atomic === true;
-  const { restores, checkpoint } = program.plan;
+  const { restores, restoresData, checkpoint } = program.plan;
+  const notRestored = restoresData?.omitted.map(({ name }) => name) ?? [];
   return {
     action: request.action,
     author: caller.name,
@@ -118,6 +119,7 @@ function submittedFields({
     ...(keepsVersions && { keepsVersions }),
     ...(isAtomic && { atomic: { isLimited: caller.project !== undefined } }),
     ...(restores && { restores }),
+    ...(notRestored.length > 0 && { notRestored }),
     ...update,
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
   };

@@ -8,6 +8,7 @@ import { NodeError } from "../../../errors.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { findOffers } from "../../data/index.js";
 import type { TagDigests } from "../../images/index.js";
+import { restoreOf } from "../../projects/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import { reserveAsCopy } from "../copies/reserve-name.js";
@@ -235,7 +236,7 @@ export class Deployer {
     const cancelled = (known: DeploymentRecord): DeploymentRecord | undefined =>
       isActiveDeployment(known) ? { ...known, phase: "cancelled", endedAt: Date.now() } : undefined;
     const alongside = (): Promise<GuardedWrite> =>
-      revisions.conclusion(project, id, { outcome: "cancelled" });
+      revisions.conclusion(project, id, { outcome: "cancelled", ...restoreOf(stored.record) });
     return deployments.update(project, id, cancelled, { alongside });
   }
 

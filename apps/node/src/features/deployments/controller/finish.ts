@@ -1,7 +1,7 @@
 import type { DeploymentFailure, ProjectRevision } from "@flotilla/client";
 import { announce } from "../../../state/announcements.js";
 import { keptFileWarnings } from "../../data/index.js";
-import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js";
+import { type DeploymentEvidence, deployedGroups, restoreOf } from "../../projects/index.js";
 import { refusalsOf } from "../api/refusals.js";
 import { changesProject, type Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
@@ -67,14 +67,10 @@ export async function finishDeployment(
   const freesFiles = deploysFiles || action === "down" || action === "rm";
   if (freesFiles && phase === "done") await options.sweep.afterSuccess(stored);
 
-  const [firstTask] = tasks;
-  const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
-  const notRestored = program.plan.restoresData?.omitted.map(({ name }) => name) ?? [];
   const result = {
     ...(outcome && { outcome }),
     ...(refusals.length > 0 && { refusals }),
-    ...(withData && { withData }),
-    ...(withData && notRestored.length > 0 && { notRestored }),
+    ...restoreOf({ ...record, tasks }),
   };
   const evidence = evidenceOf(stored, program, tasks, options);
   const history = await revisions.conclusion(project, id, result, evidence);

@@ -1,5 +1,6 @@
 import type { News } from "../../../state/announcements.js";
 import { displayName } from "../../images/index.js";
+import { restoreOf } from "../../projects/index.js";
 import { isChange } from "../plan/task-services.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 
@@ -14,9 +15,9 @@ export function newsOf(project: string, record: DeploymentRecord): News | undefi
   }
   if (action !== "up" && action !== "rollback") return undefined;
 
-  const [first] = tasks;
-  const hasRestoredData = !!restores && first?.role === "data" && first.state === "done";
-  const data = hasRestoredData ? ", with its data" : "";
+  const { withData: hasRestoredData, notRestored } = restoreOf(record);
+  const lacking = notRestored ? ` (except ${notRestored.join(", ")})` : "";
+  const data = hasRestoredData ? `, with its data${lacking}` : "";
   if (phase === "failed") {
     const subject = restores ? `the rollback to revision ${restores}${data}` : "a deployment";
     const reverted = tasks.flatMap(({ state, service }) => (state === "reverted" ? service : []));

@@ -15,6 +15,7 @@ import { withEnded, withLateReverts } from "./conclusion.js";
 import { deployedGroups, type StateSource } from "./deployed-state.js";
 import { type EndingOf, type History, isOpen } from "./history.js";
 import type { Ending } from "./records.js";
+import { type RestoreProgress, restoreOf } from "./restore.js";
 import { readRevisions } from "./revision-store.js";
 
 /** A project's records as they are stored, and as they should be. */
@@ -32,10 +33,7 @@ export interface HistoryReading {
 /** The progress of one of a project's deployments. */
 export interface DeploymentProgress {
   readonly id: string;
-  readonly record: Pick<DeploymentInfo, "phase" | "revision"> & {
-    /** Absent until it is accepted. */
-    readonly tasks?: readonly unknown[];
-  };
+  readonly record: Pick<DeploymentInfo, "phase" | "revision"> & RestoreProgress;
 }
 
 /** The facts about a project that other features have. */
@@ -110,8 +108,8 @@ function deploymentsOf(progress: readonly DeploymentProgress[]): {
   const byRevision = new Map<number, string>();
   for (const { id, record: value } of progress) {
     const { phase, revision } = value;
-    const ending = phase === "failed" || phase === "cancelled" ? { outcome: phase } : {};
-    endings.set(id, isActiveDeployment(value) ? undefined : ending);
+    const outcome = phase === "failed" || phase === "cancelled" ? { outcome: phase } : {};
+    endings.set(id, isActiveDeployment(value) ? undefined : { ...outcome, ...restoreOf(value) });
     if (revision !== undefined) byRevision.set(revision, id);
   }
   const isDeploying = progress.some(({ record }) => record.tasks && isActiveDeployment(record));
