@@ -21,8 +21,9 @@ const COLUMNS: Columns<Row> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
-  action: ({ cause, restores, withData, ...verdicts }) => {
-    const action = `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}`;
+  action: ({ cause, restores, withData, notRestored, ...verdicts }) => {
+    const data = notRestored ? " with some of the data" : " with data";
+    const action = `${restores ? `${cause} to ${restores}` : cause}${withData ? data : ""}`;
     const mark = markOf(verdicts);
     return printable(mark ? `${action} (${mark})` : action);
   },
