@@ -81,6 +81,18 @@ it.for([
   expect([update.state, update.undo]).toEqual([state, undo]);
 });
 
+it("keeps an update failed if a rollback has taken back only the image that failed", () => {
+  const both = (digest, ofJob) => ({
+    services: [web(digest), { ...web(ofJob), service: "job" }],
+  });
+  const update = read([
+    up("a", { ...both("a", "x"), checkpoint }),
+    up("b", { ...both("b", "y"), outcome: "failed", bad: ["job"] }),
+    rollback(1, "b", both("b", "x")),
+  ]);
+  expect([update.state, update.undo]).toEqual(["failed", withData]);
+});
+
 it("finds no update in a change of settings, or in a rollback", () => {
   expect(read([up("a"), up("a")])).toBeUndefined();
   expect(read([up("b"), rollback(1, "a")])).toBeUndefined();

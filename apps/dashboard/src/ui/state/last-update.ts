@@ -76,7 +76,7 @@ function describe(update: ProjectRevision, history: ProjectHistory): LastUpdate 
   const state =
     activeState(update, deployments) ??
     rollbackState(later, restore, isDeployed) ??
-    verdictState(update, later, updated);
+    verdictState(update, updated, revisions);
 
   const undo = wayBackOf(update, deployment, revisions);
   const isFinal = state === "rolled-back" && undo?.dataAt === undefined;
@@ -125,15 +125,20 @@ function rollbackState(
 /** Returns the state of an update that is in effect. A later `up` may have made its images work. */
 function verdictState(
   update: ProjectRevision,
-  later: readonly ProjectRevision[],
   updated: readonly string[],
+  revisions: readonly ProjectRevision[],
 ): UpdateState {
+  const later = revisions.filter(({ revision }) => revision > update.revision);
   const current = later.findLast(({ isVoid }) => !isVoid) ?? update;
   const hasUpdated = (services: readonly string[] = []): boolean =>
     services.some((service) => updated.includes(service));
 
   const isBad = hasUpdated(current.bad);
-  const isRepaired = !current.outcome && !isBad && !hasUpdated(update.reverted);
+  // A revert or a rollback may have removed only the image that failed.
+  const lacksImage = current.services.some(
+    ({ service }) => updated.includes(service) && !hasImagesOf(update, [service], revisions),
+  );
+  const isRepaired = !current.outcome && !isBad && !lacksImage;
   if (update.outcome && !isRepaired) return update.outcome;
   if (isBad) return "crashed";
   return hasUpdated(current.unconfirmed) ? "unconfirmed" : "updated";
