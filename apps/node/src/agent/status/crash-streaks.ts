@@ -12,6 +12,8 @@ export interface CrashHistory {
   readonly crashes: Crashes | undefined;
   /** Present if the latest of them were a loop: how long a run must last to end it. */
   readonly loopSettleMs: number | undefined;
+  /** Its latest run has just ended cleanly after a successful start. That ends any loop. */
+  readonly hasEndedCleanly: boolean;
 }
 
 /** A run of this length is long. */
@@ -78,10 +80,11 @@ export class CrashStreaks {
     this.#known.set(name, { hash, restarts, startedAt, exit, streaks, series });
 
     const crashes = crashesOf(streaks);
+    const hasEndedCleanly = exit !== undefined && isCleanEnd(exit, startedAt);
     if (crashes === undefined || series === undefined || !isLoop(series)) {
-      return { crashes, loopSettleMs: undefined };
+      return { crashes, loopSettleMs: undefined, hasEndedCleanly };
     }
-    return { crashes, loopSettleMs: Math.min(series.settleMs, crashes.settleMs) };
+    return { crashes, loopSettleMs: Math.min(series.settleMs, crashes.settleMs), hasEndedCleanly };
   }
 
   forget(unit: string): void {
@@ -115,9 +118,14 @@ function seriesAfter(
 ): CrashSeries | undefined {
   if (exit === undefined || before?.exit !== undefined) return before?.series;
   if (!exit.wasSetUp) return before?.series;
+  if (isCleanEnd(exit, startedAt)) return undefined;
   const ranMs = Math.max(0, exit.at - (startedAt ?? exit.at));
-  if (exit.isClean && ranMs >= STARTED_MS) return undefined;
   return afterCrash(before?.series, ranMs, exit.at);
+}
+
+/** A program that exits at once has crashed, whatever its exit code. */
+function isCleanEnd({ at, isClean }: Exit, startedAt: number = at): boolean {
+  return isClean && at - startedAt >= STARTED_MS;
 }
 
 /** Adds the restarts since the previous observation to the streaks. */
@@ -125,10 +133,10 @@ function extended({ restarts, startedAt, exit, streaks }: Known, status: UnitSta
   const added = status.restarts - restarts;
   if (added === 0 || exit?.wasSetUp === false) return streaks;
 
+  if (exit !== undefined && isCleanEnd(exit, startedAt)) return NO_STREAKS;
+
   const endedAt = exit?.at ?? status.stateChangedAt;
   const ranMs = Math.max(0, endedAt - (startedAt ?? endedAt));
-  if (exit?.isClean && ranMs >= STARTED_MS) return NO_STREAKS;
-
   const settleMs = STARTED_MS + 2 * ranMs;
   if (ranMs < LONG_MS) {
     const latest = { count: added, settleMs: Math.min(LONG_MS, settleMs) };

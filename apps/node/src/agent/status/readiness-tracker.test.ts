@@ -231,6 +231,16 @@ describe("crashes", () => {
     expectStableAfter(unit, 1, "serving");
   });
 
+  it("are no loop after a reboot once a run has ended cleanly", () => {
+    const unit = launched();
+    for (const seconds of [25, 25, 25]) unit.crashesAfter(seconds);
+    unit.reboot();
+    unit.wait(30);
+    unit.change({ active: "activating", sub: "auto-restart", result: "success", exitCode: 0 });
+    unit.start(1);
+    expect(unit.verdict).toBe("serving");
+  });
+
   it("are no loop of the next launch after a reboot", () => {
     const unit = launched();
     for (const seconds of [25, 25, 25]) unit.crashesAfter(seconds);

@@ -55,7 +55,7 @@ interface Memory {
   checkedLaunch: string | undefined;
   /** The launch that a machine has given up on, until it has settled. */
   retriedLaunch: string | undefined;
-  /** The loop that it was in before a reboot, until it has settled or has crashed into a new one. */
+  /** The loop that it was in before a reboot, until it settles, exits cleanly or crashes into a new one. */
   earlierLoop: Loop | undefined;
   timer: NodeJS.Timeout | undefined;
 }
@@ -90,7 +90,9 @@ export class ReadinessTracker {
       memory.cannotRun = undefined;
     }
 
-    return this.#streaks.observe(status, hash);
+    const history = this.#streaks.observe(status, hash);
+    if (history.hasEndedCleanly) memory.earlierLoop = undefined;
+    return history;
   }
 
   /** Judges a unit now, and has `onDue` called when time alone changes the result. */
