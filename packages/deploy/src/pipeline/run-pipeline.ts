@@ -102,6 +102,7 @@ async function attempt<Proposed extends Proposal>(
   const requireTurn = async (): Promise<void> => void (await newest);
   const planning = source.plan({ ...context, project, isDryRun: false, requireTurn });
   const proposal = await abortable(planning, context.signal);
+  // The cluster refuses the request if its newest deployment is no longer this one.
   const after = await abortable(newest, context.signal);
 
   await consent.require(proposal.consequences);

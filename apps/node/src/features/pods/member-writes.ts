@@ -33,7 +33,7 @@ export interface MemberSource extends PodSource {
 /** The changes of one pod in a transaction. */
 interface PodWrite extends PodRecords {
   readonly isDestroyed?: boolean;
-  /** The operations among which its file is written, or else its desired state. */
+  /** The list of operations that writes its file, or else its desired state. Its containers join that list. */
   readonly branch: readonly RequestOp[];
 }
 
@@ -68,28 +68,35 @@ export function containerOps(
   return ops;
 }
 
+/**
+ * Adds the writes of the containers to a transaction's operations. They join the nested transaction that
+ * writes their pod, and so depend on the same conditions. Returns `ops` itself if there are none.
+ */
 function withMemberOps(ops: readonly RequestOp[], source: MemberSource): readonly RequestOp[] {
   const pods = findPodWrites(ops, source.keys);
   if (pods.size === 0) return ops;
 
-  // No transaction may change a key twice.
+  // No transaction may change a key twice, so the first operation on each key wins.
   const taken = new Set(changedKeys(ops));
-  const claim = (op: RequestOp): boolean => {
+  const takeKey = (op: RequestOp): boolean => {
     const [key = ""] = changedKeys([op]);
     const isFree = !taken.has(key);
     taken.add(key);
     return isFree;
   };
+
+  // Collect the new writes by the identity of the list that they join.
   const added = new Map<readonly RequestOp[], GuardedWrite[]>();
   for (const [pod, write] of pods) {
     const members = memberWrites(pod, write, source)
-      .map(({ compare, success }) => ({ compare, success: success.filter(claim) }))
+      .map(({ compare, success }) => ({ compare, success: success.filter(takeKey) }))
       .filter(({ success }) => success.length > 0);
     if (members.length === 0) continue;
     const compare = otherRecordUnchanged(pod, write, source);
     added.getOrInsert(write.branch, []).push({ compare, success: nested(members) });
   }
 
+  // Copy the tree of operations, with the new writes at the end of their lists.
   const extend = (branch: readonly RequestOp[]): RequestOp[] => [
     ...branch.map((op) =>
       op.type === "txn"
@@ -101,6 +108,7 @@ function withMemberOps(ops: readonly RequestOp[], source: MemberSource): readonl
   return added.size === 0 ? ops : extend(ops);
 }
 
+/** Returns the changes of each pod in a list of operations, and in the nested transactions among them. */
 function findPodWrites(
   branch: readonly RequestOp[],
   keys: RegistryKeys,
@@ -126,6 +134,7 @@ function findPodWrites(
   return found;
 }
 
+/** Returns the writes that remove a pod's former containers, and bring the others in line with it. */
 function memberWrites(pod: string, write: PodWrite, source: MemberSource): GuardedWrite[] {
   const { keys, view } = source;
   const always = (success: RequestOp[]): GuardedWrite => ({ compare: [], success });
@@ -145,7 +154,10 @@ function memberWrites(pod: string, write: PodWrite, source: MemberSource): Guard
   ];
 }
 
-/** The containers' records also follow from the pod's record that is not written, as the view has it. */
+/**
+ * Returns the condition that the pod's other record is unchanged, if a transaction writes only one of its
+ * file and its desired state. The containers' records follow from both, and the view may be outdated.
+ */
 function otherRecordUnchanged(
   pod: string,
   { file, desired, isDestroyed }: PodWrite,

@@ -106,7 +106,7 @@ async function submitInTurn(
 ): Promise<Submitted | undefined> {
   const { view, deployments } = options;
   const id = randomUUID();
-  const patience = limited(command.signal, TURN_MS);
+  const turnDeadline = limited(command.signal, TURN_MS);
   const isNext = (): boolean =>
     !deployments.list(project).some(({ record }) => isActiveDeployment(record)) &&
     (deployments.queue.list(project)[0] ?? id) === id;
@@ -121,10 +121,10 @@ async function submitInTurn(
         return await options.deployer.submit(project, id, { ...derived, after }, command.caller);
       } catch (error) {
         const isBusy = NodeError.is(error) && error.code === "deployment-in-progress";
-        if (!isBusy || patience.aborted) throw error;
+        if (!isBusy || turnDeadline.aborted) throw error;
       }
       await deployments.queue.join(project, id, 0);
-      await waitUntil(view, limited(patience, RENEWAL_MS), isNext).catch(() => undefined);
+      await waitUntil(view, limited(turnDeadline, RENEWAL_MS), isNext).catch(() => undefined);
     }
   } finally {
     if (deployments.queue.list(project).includes(id)) await deployments.queue.leave(project, id);

@@ -1,3 +1,6 @@
+// A *copy* is the project that `up --from` makes of another, its *source*. These rules rewrite each setting
+// of its units, so that it takes none of the source's traffic and changes none of its data.
+
 import { parseBoolean } from "@flotilla/units";
 import {
   isDockerSocket,

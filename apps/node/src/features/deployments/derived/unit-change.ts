@@ -95,6 +95,7 @@ function changeOfService(
   }
 }
 
+/** Returns the `up` for a command that adds a replica or brings a file. Any other only changes state. */
 function put(
   change: Change<"put">,
   stored: StoredService,
@@ -105,10 +106,12 @@ function put(
   const definition = submittedIn(change);
   const isReplica = unit !== group.name && !isSchedule(unit, group.service);
   const addsReplica = isReplica && !view.units.has(unit);
-  // Even the same text is an edit of an existing unit, because its references are pinned again.
+  // Only a new replica can bring its service's file unchanged. For an existing unit, even the same text
+  // is an edit, because its references are pinned again.
   const isEdit =
-    definition !== undefined && (!addsReplica || !isSubmittedAlike(definition, group.definition));
-  if (!isEdit && (!addsReplica || group.isAutoscaled)) return undefined;
+    definition !== undefined && !(addsReplica && isSubmittedAlike(definition, group.definition));
+  const changesReplicas = addsReplica && !group.isAutoscaled;
+  if (!isEdit && !changesReplicas) return undefined;
 
   const isTemplate = parseUnitName(unit).isTemplate;
   const service: RestoredService = {
@@ -118,11 +121,12 @@ function put(
   };
   if (!isEdit) return unawaitedUp([service]);
 
-  // Only `deploy` undoes an edit.
+  // If the new file fails, `start --replace` leaves it in place. Only `flotilla deploy` reverts.
   const update = { ...(service.update ?? DEFAULT_UPDATE), revert: false };
   return { ...unawaitedUp([edited({ ...service, update }, definition)]), isEdit: true };
 }
 
+/** Returns the `up` for `flotilla deploy`, which replaces the replicas at the pace that it names. */
 function rollout(
   { unit, content, strategy }: Change<"rollout">,
   stored: StoredService,
@@ -158,6 +162,7 @@ function edited(service: RestoredService, definition: UnitDefinition): RestoredS
   };
 }
 
+/** Returns the `up` for `flotilla scale`, unless the revision does not count these replicas. */
 function scaling({ count }: Change<"scale">, stored: StoredService): UnattendedUp | undefined {
   const { definition, isAutoscaled } = stored.group;
   if (isAutoscaled || factsOf(definition).folder !== undefined) return undefined;

@@ -60,6 +60,9 @@ const NO_EVIDENCE: DeploymentEvidence = { stable: [], released: [] };
 /**
  * The revisions of projects, with their results, verdicts and declarations. It returns its writes to
  * the caller, who commits each in the transaction of the deployment that causes it.
+ *
+ * `stored` and `read` return the records as they were written. All other readers first bring them up to
+ * date in memory. A revision is *in effect* unless its deployment has failed and left no change.
  */
 export class RevisionLog {
   readonly #options: RevisionLogOptions;
@@ -95,7 +98,7 @@ export class RevisionLog {
     return revisions.map((revision) => withVerdicts(revision, verdicts));
   }
 
-  /** Like `all`, without the revisions that have left no change. Plans start from these. */
+  /** Like `all`, with only the revisions in effect. Plans start from these. */
   async known(project: string): Promise<StoredRevision[]> {
     return inEffect(await this.all(project));
   }
@@ -113,24 +116,10 @@ export class RevisionLog {
   /** Lists the revisions for clients. Unless `isBrief`, it checks each checkpoint. */
   async list(project: string, isBrief = false): Promise<ProjectRevision[]> {
     const all = await this.all(project);
-    const checkpoints = this.#checkpointsOf(project);
-    const { restoreChecks = [] } = this.#options;
-    const checked = [...checkpoints].map(async ([revision, checkpoint]) => {
-      for (const check of isBrief ? [] : restoreChecks) {
-        const problem = await check(project, revision);
-        if (problem !== undefined) checkpoints.set(revision, { ...checkpoint, problem });
-      }
-    });
-    await Promise.all(checked);
-    return all.map(({ groups: _g, volumes: _v, spec: _s, result, requested, ...revision }) => {
-      const checkpoint = checkpoints.get(revision.revision);
-      return {
-        ...revision,
-        services: requested.services,
-        ...(result?.isVoid && { isVoid: true }),
-        ...(checkpoint && { checkpoint }),
-      };
-    });
+    const checkpoints = isBrief
+      ? this.#checkpointsOf(project)
+      : await this.#checkedCheckpointsOf(project);
+    return all.map((stored) => describeRevision(stored, checkpoints.get(stored.revision)));
   }
 
   /**
@@ -211,6 +200,34 @@ export class RevisionLog {
     const { checkpoints = [] } = this.#options;
     return new Map(checkpoints.flatMap((source) => [...source(project)]));
   }
+
+  /** Like `#checkpointsOf`, with the problem of each that cannot be restored now. */
+  async #checkedCheckpointsOf(project: string): Promise<Map<number, CheckpointInfo>> {
+    const { restoreChecks = [] } = this.#options;
+    const checkpoints = this.#checkpointsOf(project);
+    const checked = [...checkpoints].map(async ([revision, checkpoint]) => {
+      for (const check of restoreChecks) {
+        const problem = await check(project, revision);
+        if (problem !== undefined) checkpoints.set(revision, { ...checkpoint, problem });
+      }
+    });
+    await Promise.all(checked);
+    return checkpoints;
+  }
+}
+
+/** Returns a revision as clients see it: without definitions, and with the services that it has requested. */
+function describeRevision(
+  stored: StoredRevision,
+  checkpoint: CheckpointInfo | undefined,
+): ProjectRevision {
+  const { groups: _groups, volumes: _volumes, spec: _spec, result, requested, ...shown } = stored;
+  return {
+    ...shown,
+    services: requested.services,
+    ...(result?.isVoid && { isVoid: true }),
+    ...(checkpoint && { checkpoint }),
+  };
 }
 
 /** Throws NodeError if a declaration would grow beyond the size of a record. */

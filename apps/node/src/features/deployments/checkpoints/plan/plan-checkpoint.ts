@@ -44,6 +44,15 @@ const NO_DATA = "the project has no data to keep";
 const SETTLE =
   "set x-flotilla: { checkpoint: true } on its mount if it is this project's data, and false if it is shared";
 
+/**
+ * The reason for a checkpoint, which decides when it is taken:
+ *
+ * - `request`: always, for `--checkpoint`.
+ * - `policy`: if the `up` brings a new image, and the project sets a number of checkpoints.
+ * - `default`: if the `up` replaces a pulled image. Only this kind may be incomplete or missing.
+ */
+type Trigger = "request" | "policy" | "default";
+
 /** The facts that a checkpoint is planned from. */
 interface Capture {
   readonly request: UnattendedUp;
@@ -55,9 +64,8 @@ interface Capture {
 }
 
 /**
- * Makes an `up` first take a checkpoint of the project's current revision. It does so with `--checkpoint`, or
- * if the project has a policy and the `up` brings a new image, and then throws NodeError if none can be taken.
- * Without a policy, it takes a default checkpoint if the `up` replaces a pulled image.
+ * Makes an `up` first take a checkpoint of the project's current revision, if its {@link Trigger} applies.
+ * Throws NodeError if none can be taken, unless it is a default checkpoint.
  */
 export async function withCheckpoint(
   program: Program,
@@ -67,20 +75,23 @@ export async function withCheckpoint(
 ): Promise<Program> {
   const { project } = state;
   // The request has the stored policy too: its handler has added that.
-  const { keep, onRequest, ...settings } = request.checkpointPolicy ?? {};
+  const { keep, onRequest: _onRequest, ...settings } = request.checkpointPolicy ?? {};
   const { leaveOut = [] } = request;
-  const isRequested = request.checkpoint === true;
-  const isDefault = !isRequested && keep === undefined;
-  if (request.checkpoint === false || (isDefault && (onRequest || request.copy))) return program;
+  const trigger = triggerOf(request);
+  if (trigger === undefined) return program;
+  const isDefault = trigger === "default";
 
   // Most deployments rebuild an image or edit a setting, and are not to pay for the default.
   const changedNames = program.plan.services.filter(deploysNewVersion).map((row) => row.service);
   if (isDefault && changedNames.length === 0) return program;
+
+  // Compare the changed services with the current revision.
   const projectExists = options.ownership.project(project) !== undefined;
   const revisions = projectExists ? await options.revisions.known(project) : [];
   const current = revisions.at(-1);
   if (current === undefined) {
-    return isRequested ? withSkipReason(program, "the project has no revision yet", []) : program;
+    if (trigger !== "request") return program;
+    return withSkipReason(program, "the project has no revision yet", []);
   }
   const incoming = request.services.map((service) => readWanted(service, state));
   const changed = incoming.filter((wanted) => changedNames.includes(wanted.service));
@@ -91,12 +102,13 @@ export async function withCheckpoint(
   const selection = selectData(project, rules, options);
   const { parts } = selection;
   const map = new DataMap(options);
-  if (!isRequested && !isDefault) {
+  if (trigger === "policy") {
     const writesData = (model: UnitModel): boolean => map.writes(model, parts);
     if (!bringsNewImage(changed, current, state, writesData)) return program;
   }
   requireKnown(leaveOut, [...parts, ...selection.omitted], map);
 
+  // Describe the capture, and put it before the program's own tasks.
   const workers = workersToStopFirst(parts, state);
   const leftOut = leftOutNames(selection.omitted);
   const job = {
@@ -121,6 +133,13 @@ export async function withCheckpoint(
   const existing = requestedCheckpoints(options.view, project);
   const limited = withinLimit(extended, expiredCheckpoints(existing, revisions, CHECKPOINTS_MAX));
   return withDrops(limited, expiredCheckpoints(existing, revisions, keep));
+}
+
+/** Returns the reason for which an `up` may take a checkpoint, or undefined if it takes none. */
+function triggerOf({ checkpoint, checkpointPolicy, copy }: UnattendedUp): Trigger | undefined {
+  if (checkpoint !== undefined) return checkpoint ? "request" : undefined;
+  if (checkpointPolicy?.keep !== undefined) return "policy";
+  return checkpointPolicy?.onRequest || copy ? undefined : "default";
 }
 
 /** Adds a checkpoint without which the deployment changes nothing. */
