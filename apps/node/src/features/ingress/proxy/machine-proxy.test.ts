@@ -54,6 +54,34 @@ it("configures a new Caddy only after its backends are written, and lets it hand
   expect(enableListenerHandover).toHaveBeenCalledBefore(loadConfig);
 });
 
+it("starts the watchdog before Caddy listens, and configures Caddy even if that fails", async () => {
+  const cluster = await startBackupState();
+  await cluster.unit("web", "", "Ingress=shop.test 80 tls=off");
+  vi.mocked(traitsOf).mockResolvedValue({});
+  vi.mocked(readConfig).mockResolvedValue({});
+  vi.spyOn(BackendFiles.prototype, "update").mockResolvedValue();
+  const watch = vi.fn(() => {
+    throw new Error("no space left on device");
+  });
+  const proxy = new MachineProxy({
+    hostServers,
+    ...cluster,
+    routes: new ClusterRoutes(cluster.view, cluster.models),
+    http: "127.0.0.1:0",
+    https: "127.0.0.1:0",
+    watchdog: { watch },
+    log: pino({ level: "silent" }),
+  });
+  onTestFinished(() => proxy.close());
+  const watchedAtLoad = new Promise((resolve) =>
+    vi.mocked(loadConfig).mockImplementation(async () => resolve(watch.mock.lastCall)),
+  );
+  const caddy = { name: INGRESS_UNIT, active: "active", mainPid: 7 };
+  proxy.start({ list: () => [caddy], onChange: () => () => undefined }, () => undefined);
+
+  expect(await watchedAtLoad).toEqual([7]);
+});
+
 it("trusts the cluster's current CAs for the dashboard's route, and for no other", async () => {
   const cluster = await startBackupState();
   const file = (host) =>

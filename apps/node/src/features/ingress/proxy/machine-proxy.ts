@@ -314,6 +314,16 @@ export class MachineProxy {
     // A new Caddy that listened before it has backends would answer 503, and keep clients from other machines.
     if (pid !== 0 && pid !== this.#suppliedPid) return;
 
+    try {
+      // This daemon may die or hang at any moment once Caddy listens.
+      if (pid !== 0) this.#options.watchdog?.watch(pid);
+    } finally {
+      await this.#loadAndPublish(pid, lease);
+    }
+  }
+
+  /** Gives Caddy the current routes, and stores the result for the cluster. */
+  async #loadAndPublish(pid: number, lease: () => bigint | undefined): Promise<void> {
     if (this.#session?.pid !== pid) this.#session = undefined;
     if (pid !== 0 && pid !== this.#drainedPid && performance.now() >= this.#retryAt) {
       const problem = await this.#load(pid).catch((error: unknown) => ({
@@ -333,7 +343,6 @@ export class MachineProxy {
       if (problem !== undefined) this.#retryAt = performance.now() + RETRY_MS / 2;
     }
     await this.#publish(pid, lease());
-    if (pid !== 0 && pid === this.#pid) this.#options.watchdog?.watch(pid);
   }
 
   /** Nothing announces the end of a problem, or a change of the CAs that the dashboard's route trusts. */
