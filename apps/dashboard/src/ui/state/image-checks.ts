@@ -3,7 +3,7 @@ import type { ImageCheck } from "@flotilla/client";
 import { type Signal, signal } from "@preact/signals";
 import { call } from "../api/http.js";
 import { token } from "../api/session.js";
-import { projects } from "./cluster.js";
+import { projects, units } from "./cluster.js";
 
 /** The number of projects that are checked at the same time. */
 const CONCURRENT_MAX = 3;
@@ -14,8 +14,8 @@ const CHECK_MS = 600_000;
 export interface ProjectCheck {
   /** When it ended, in milliseconds since the epoch. */
   readonly at: number;
-  /** The project's revision when it began. */
-  readonly revision: number | undefined;
+  /** The project's `deployedVersionOf` when it began. */
+  readonly version: string;
   readonly images: readonly ImageCheck[];
   readonly error?: Error;
 }
@@ -30,12 +30,12 @@ token.subscribe(() => {
 
 /** Checks one project as `flotilla compose update` does, and keeps the result. */
 export async function checkProject(name: string, signal?: AbortSignal): Promise<ImageCheck[]> {
-  const revision = revisionOf(name);
-  const keep = (result: Omit<ProjectCheck, "at" | "revision">): void => {
+  const version = deployedVersionOf(name);
+  const keep = (result: Omit<ProjectCheck, "at" | "version">): void => {
     if (signal?.aborted) return;
     imageChecks.value = new Map(imageChecks.peek()).set(name, {
       ...result,
-      revision,
+      version,
       at: Date.now(),
     });
   };
@@ -57,11 +57,15 @@ export async function checkProject(name: string, signal?: AbortSignal): Promise<
 /** Tells whether a project has a result that no deployment has outdated, such as an automatic update. */
 export function isChecked(name: string): boolean {
   const check = imageChecks.value.get(name);
-  return check !== undefined && check.revision === revisionOf(name);
+  return check !== undefined && check.version === deployedVersionOf(name);
 }
 
-function revisionOf(name: string): number | undefined {
-  return projects.value.find((project) => project.name === name)?.revision;
+/** Identifies what a project runs. Its revision exists before the deployment has changed any file. */
+function deployedVersionOf(name: string): string {
+  const revision = projects.value.find((project) => project.name === name)?.revision;
+  const own = units.value?.filter(({ compose }) => compose?.project === name) ?? [];
+  const hashes = new Set(own.map(({ hash }) => hash).sort());
+  return [revision, ...hashes].join();
 }
 
 /** Runs `work` for a few projects at a time, until all are done or `signal` aborts. */
