@@ -22,6 +22,7 @@ import { acceptLaunches } from "../protection/review-reopenings.js";
 import { reviewReplicas } from "../protection/review-replicas.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
+import { newsOps } from "../queue/news.js";
 import type { DeploymentRecord } from "../records.js";
 import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
@@ -235,8 +236,12 @@ export class Deployer {
 
     const cancelled = (known: DeploymentRecord): DeploymentRecord | undefined =>
       isActiveDeployment(known) ? { ...known, phase: "cancelled", endedAt: Date.now() } : undefined;
-    const alongside = (): Promise<GuardedWrite> =>
-      revisions.conclusion(project, id, { outcome: "cancelled", ...restoreOf(stored.record) });
+    const alongside = async (): Promise<GuardedWrite> => {
+      const result = { outcome: "cancelled", ...restoreOf(stored.record) } as const;
+      const { compare, success } = await revisions.conclusion(project, id, result);
+      const news = newsOps(this.#parts, project, { ...stored.record, phase: "cancelled" });
+      return { compare, success: [...success, ...news] };
+    };
     return deployments.update(project, id, cancelled, { alongside });
   }
 

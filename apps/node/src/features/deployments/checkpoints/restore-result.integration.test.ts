@@ -38,4 +38,6 @@ it.for([
     withData: true,
     notRestored: ["shop_uploads"],
   });
+  const news = announcementsAfter(world.view, 0).map(({ what }) => what);
+  expect(news.filter((what) => what.includes("revision 1, with its data"))).toHaveLength(1);
 });

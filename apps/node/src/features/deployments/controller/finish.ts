@@ -1,5 +1,4 @@
 import type { DeploymentFailure, ProjectRevision } from "@flotilla/client";
-import { announce } from "../../../state/announcements.js";
 import { keptFileWarnings } from "../../data/index.js";
 import { type DeploymentEvidence, deployedGroups, restoreOf } from "../../projects/index.js";
 import { refusalsOf } from "../api/refusals.js";
@@ -9,12 +8,12 @@ import { deploysNewVersion } from "../plan/service-change.js";
 import { servicesOfTasks } from "../plan/task-services.js";
 import { stableVersions } from "../plan/version-readiness.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
+import { newsOps } from "../queue/news.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { publishTags } from "../update/publish-tags.js";
 import { planUndo } from "./atomic.js";
 import { failureSince } from "./await-containers.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
-import { newsOf } from "./news.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
@@ -95,10 +94,9 @@ export async function finishDeployment(
   // The images that a cancelled deployment has built must not reach the next one.
   const writer = new ProgressWriter(options, leadership);
   const withdrawals = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
-  const news = newsOf(project, { ...record, ...change });
   const outcomeWrites = [
     ...history.success,
-    ...(news ? announce(options, news) : []),
+    ...newsOps(options, project, { ...record, ...change }),
     ...(planned?.writes ?? []),
   ];
   // Only the last write is certain to be in the transaction of the outcome.

@@ -15,6 +15,7 @@ import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
 import { decodeProgram, encodeProgram } from "../plan/stored-program.js";
 import type { DeploymentRecord } from "../records.js";
+import { newsOps } from "./news.js";
 import { DeploymentQueue } from "./queue.js";
 import { isUndoable } from "./undoable.js";
 
@@ -168,9 +169,7 @@ export class DeploymentLog {
       const lastChange = this.lastChange(project);
       const expired = all.slice(0, 1 - KEPT).filter((old) => old.id !== lastChange?.id);
       const range = noneUnder(keys.of("deployment", `${project}/`));
-      const cancellations = isActive
-        ? [this.putOp(last.key, { ...last.record, phase: "cancelled", endedAt: Date.now() })]
-        : [];
+      const cancellations = isActive ? this.#cancellationOps(last) : [];
       const { revision } = await store.txn({
         compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
         success: [
@@ -183,6 +182,12 @@ export class DeploymentLog {
       await view.reaches(revision);
     }
     throw inProgress(project, this.list(project).at(-1));
+  }
+
+  /** A rollback may have restored data before it is cancelled, and that is announced. */
+  #cancellationOps({ key, project, record }: StoredDeployment): RequestOp[] {
+    const ended = { ...record, phase: "cancelled", endedAt: Date.now() } as const;
+    return [this.putOp(key, ended), ...newsOps(this.#options, project, ended)];
   }
 
   /** Changes a record, unless `change` returns undefined. It is called again after a concurrent change. */

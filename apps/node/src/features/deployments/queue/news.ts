@@ -1,8 +1,20 @@
-import type { News } from "../../../state/announcements.js";
+import type { RequestOp } from "@flotilla/kv";
+import { announce, type News } from "../../../state/announcements.js";
+import type { FeatureContext } from "../../feature.js";
 import { displayName } from "../../images/index.js";
 import { restoreOf } from "../../projects/index.js";
 import { isChange } from "../plan/task-services.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
+
+/** Returns the writes that announce the end of a deployment. They belong in the transaction of that end. */
+export function newsOps(
+  context: Pick<FeatureContext, "view" | "keys">,
+  project: string,
+  ended: DeploymentRecord,
+): RequestOp[] {
+  const news = newsOf(project, ended);
+  return news ? announce(context, news) : [];
+}
 
 /** Describes the end of a deployment, if the receivers of alerts should hear of it. */
 export function newsOf(project: string, record: DeploymentRecord): News | undefined {
