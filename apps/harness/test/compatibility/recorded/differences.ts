@@ -41,6 +41,8 @@ const VOLATILE: RegExp[] = [
 const MIGRATED: RegExp[] = [
   /flotilla-ingress-guard\.service/,
   /^store \/flotilla\/deployments\/\S+ (intent|failuresBefore|prepares)\b/,
+  // After a job's revert, 0.4.0 still names the failed file here. Its `run` and its `finished` record must stay.
+  /^store \/flotilla\/desired\/held-job@1\.service lastRun launch$/,
 ];
 
 /** The paths of values that are not stored, and that this release derives in another way. */
