@@ -74,10 +74,9 @@ async function reattach(
   options: RunRouteOptions,
 ): Promise<RunResult> {
   const { view, runOn, attached } = options;
+  if (!view.units.has(unit)) throw new NodeError("unknown-unit", "it was removed");
   const machine = view.schedule.get(unit)?.value.machine;
-  if (machine === undefined) {
-    throw new NodeError("failed", view.units.has(unit) ? "its machine is down" : "it was removed");
-  }
+  if (machine === undefined) throw new NodeError("failed", "its machine is down");
 
   let isTakenOver = false;
   const resume = (either: AbortSignal): Promise<RunResult> =>
