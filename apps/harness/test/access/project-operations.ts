@@ -41,7 +41,7 @@ const tar = (directory: string, ...names: string[]): Buffer =>
 export const imageOf = (project: string): string => `localhost/${project}-web:1`;
 
 /** A container that logs its project's name, and uses the project's volume and secret. */
-export function containerOf(project: string, more = "Exec=sh -c 'echo log of $P; exec sleep 999'") {
+function containerOf(project: string, more = "Exec=sh -c 'echo log of $P; exec sleep 999'") {
   return `[Container]
 Image=${imageOf(project)}
 Network=none
@@ -54,6 +54,10 @@ Service=web
 `;
 }
 
+/** The same container as another service, which each further unit of a project needs. */
+export const serviceOf = (project: string, service: string, more?: string): string =>
+  containerOf(project, more).replace("Service=web", `Service=${service}`);
+
 export const webOf = (project: string): string =>
   containerOf(project).replace(
     "Network=none",
@@ -61,7 +65,7 @@ export const webOf = (project: string): string =>
   );
 
 const jobOf = (project: string, version = 1): string =>
-  containerOf(project, `Exec=sleep 99${version}\n[Service]\nCPUQuota=10%\nMemoryMax=64M`);
+  serviceOf(project, "job", `Exec=sleep 99${version}\n[Service]\nCPUQuota=10%\nMemoryMax=64M`);
 
 /** Waits until a unit runs. */
 export const running = (admin: Client, unit: string): Promise<unknown> =>
@@ -229,6 +233,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "PUT /rollouts/:name": (p) => ({
     name: `${p}-job@.service`,
     body: { content: jobOf(p, 2), healthyMs: 0 },
+    before: (admin) => settled(admin, `${p}-job@.service`),
   }),
   "GET /rollouts/:name": job(),
   "GET /rollouts/:name/history": job(),

@@ -17,11 +17,11 @@ import {
   type Tenants,
 } from "./project-matrix.js";
 import {
-  containerOf,
   imageOf,
   PROJECT_OPERATIONS,
   type ProjectRequest,
   running,
+  serviceOf,
   webOf,
 } from "./project-operations.js";
 
@@ -95,6 +95,7 @@ async function populate(project: string): Promise<void> {
   );
   if (project === "shop") {
     await fromTable("PUT /units/:name");
+    await fromTable("PUT /units/:name/scale");
     await fromTable("PUT /rollouts/:name");
     return;
   }
@@ -215,14 +216,14 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     const caller = await token("shop", "deploy");
     const route = "GET /flotilla/v1/units/:name/journal";
     const request = { name, query: `machine=${machine}&since=0` };
-    const create = { name, body: { content: containerOf("shop"), desired: "launched" } };
+    const create = { name, body: { content: serviceOf("shop", "old"), desired: "launched" } };
     expect((await ask(caller, route, request)).outcome).toBe("unknown-unit");
     expect((await ask(caller, UNIT, create)).outcome).toBe("not-allowed");
     await api.destroy(name);
     await waitFor("its end", async () => !(await api.states()).some((one) => one.name === name));
     expect((await ask(caller, route, request)).outcome).toBe("unknown-unit");
 
-    const pinned = `${containerOf("shop")}[X-Fleet]\nMachineID=${machine}\n`;
+    const pinned = `${serviceOf("shop", "old")}[X-Fleet]\nMachineID=${machine}\n`;
     await ok(caller, UNIT, { name, body: { content: pinned, desired: "launched" } });
     await waitFor("its log", async () => (await ok(caller, route, request)).includes("log of"));
     const { token: unlimited } = await api.createToken({ name: "all", role: "read" });
@@ -240,8 +241,12 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
   it("cannot start or enter a privileged unit that an admin has put into the project", async () => {
     const caller = await token("shop", "deploy");
     const name = "shop-tool.service";
-    await ok(caller, UNIT, { name, body: { content: containerOf("shop"), desired: "inactive" } });
-    const content = "[Service]\nExecStart=/bin/sleep 999\n";
+    await ok(caller, UNIT, {
+      name,
+      body: { content: serviceOf("shop", "tool"), desired: "inactive" },
+    });
+    const content =
+      "[Service]\nExecStart=/bin/sleep 999\n[X-Compose]\nProject=shop\nService=tool\n";
     await manager.api.put(name, { content, desired: "inactive", replace: true });
     for (const desired of ["loaded", "launched"]) {
       expect((await ask(caller, UNIT, { name, body: { desired } })).outcome).toBe("not-allowed");
@@ -251,7 +256,7 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     const exec = { name, body: { argv: ["/bin/true"] } };
     const { outcome } = await ask(caller, "POST /flotilla/v1/units/:name/exec", exec);
     expect(outcome).toBe("not-allowed");
-    const rollout = { name, body: { content: containerOf("shop"), healthyMs: 0 } };
+    const rollout = { name, body: { content: serviceOf("shop", "tool"), healthyMs: 0 } };
     await ok(caller, "PUT /flotilla/v1/rollouts/:name", rollout);
     await waitFor("the rollout", async () => (await manager.api.rollout(name)).phase === "done");
     const revert = await ask(caller, "POST /flotilla/v1/rollouts/:name/revert", { name });

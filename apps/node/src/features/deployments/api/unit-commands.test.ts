@@ -40,6 +40,15 @@ it.each([
   expect(await replicas()).toBe(count);
 });
 
+it("refuses another unit that names a deployed service, and so would replace its units", async () => {
+  const { world, command } = await startShop();
+  const files = world.files();
+  const content = "[Container]\nImage=localhost/tool\n[X-Compose]\nProject=shop\nService=web\n";
+  const change = { type: "put", unit: "shop-tool.service", content, desired: "inactive" };
+  await expect(command(change)).rejects.toThrow(`the service web has the unit ${WEB}`);
+  expect(world.files()).toEqual(files);
+});
+
 it("queues concurrent commands, and removes a service with its last unit", async () => {
   const { world, command, newest } = await startShop();
   await command(...[replica(1), replica(2)].map((unit) => ({ type: "destroy", unit })));

@@ -57,10 +57,13 @@ export function changeAsUp(change: UnitChange, options: DerivedOptions): Project
   // A job without a schedule can get one.
   const isItsSchedule = ({ group, unchanged: { timer } }: StoredService): boolean =>
     group.service === service && isSchedule(unit, service) && (timer?.unit ?? unit) === unit;
-  const stored = storedServices(project, options).find(
+  const deployed = storedServices(project, options);
+  const stored = deployed.find(
     (each) => each.group.name === groupOf(unit, parsed) || isItsSchedule(each),
   );
-  const request = stored ? changeOfService(change, stored, options) : creation(change, options);
+  const request = stored
+    ? changeOfService(change, stored, options)
+    : creation(change, deployed, options);
   return request && { project, request };
 }
 
@@ -170,12 +173,25 @@ function scaling({ count }: Change<"scale">, stored: StoredService): UnattendedU
 }
 
 /** Returns the `up` that adds a service, if the change has the file of one. */
-function creation(change: UnitChange, { view }: DerivedOptions): UnattendedUp | undefined {
+function creation(
+  change: UnitChange,
+  deployed: readonly StoredService[],
+  { view }: DerivedOptions,
+): UnattendedUp | undefined {
   const { unit } = change;
   const definition = submittedIn(change);
   if (change.type !== "put" || view.units.has(unit) || definition === undefined) return undefined;
   const parsed = factsOf(definition);
   if (parsed.isScaled || isSchedule(unit, parsed.compose?.service ?? "")) return undefined;
+
+  // An `up` of this service would replace the units that it has.
+  const taken = deployed.find(({ group }) => group.service === parsed.compose?.service)?.group;
+  if (taken !== undefined) {
+    const message = `cannot add ${unit}: the service ${taken.service} has the unit ${taken.name}`;
+    throw new NodeError("project-conflict", message, {
+      hint: "give it another Service= in its section [X-Compose]",
+    });
+  }
 
   const instances = parseUnitName(unit).isTemplate ? [] : [unit];
   const name = groupOf(unit, parsed);
