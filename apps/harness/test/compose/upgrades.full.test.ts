@@ -360,7 +360,9 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       await waitFor("the alert", () => alerts().length > 0, SLOWLY);
       expect(await app.ok("flotilla compose up")).toContain("is up to date");
       if (process.env["TRANSCRIPT"]) console.log((await app.run("flotilla doctor")).stdout);
-      expect(await cluster.api.deployments.list("notes")).toHaveLength(4);
+      const deployments = await cluster.api.deployments.list("notes");
+      expect(deployments.filter(({ author }) => author === "auto-update")).toHaveLength(3);
+      expect((await cluster.api.projects.revisions("notes")).at(-1).revision).toBe(4);
       expect(alerts()).toMatchObject([
         { code: "auto-update-failed", what: expect.stringContaining("and its data were restored") },
       ]);
