@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
-import { runStatus } from "@flotilla/client/internal/status";
+import { readinessOf, runStatus } from "@flotilla/client/internal/status";
 import type { Context } from "../command-context.js";
 
 const LOOK_MS = 100;
@@ -8,6 +8,8 @@ const LOOK_MS = 100;
 const QUIET_MS = 500;
 /** A start may last as long as TimeoutStartSec=; it is not watched for longer than this. */
 const LIMIT_MS = 2_000;
+/** A machine waits 4 s for a required unit, and then reports a failure. This bounds the wait for that. */
+const MISSING_LIMIT_MS = 30_000;
 /** The number of journal lines shown with a failure. */
 const LINES = 3;
 
@@ -21,15 +23,23 @@ export async function watchStarts(
 ): Promise<ReadonlyMap<UnitInfo, UnitStateInfo>> {
   const begin = performance.now();
   let quietSince = begin;
+  let limitMs = LIMIT_MS;
   for (;;) {
     const states = newest(await api.states(), units);
     const now = performance.now();
     const all = units.map((unit) => states.get(unit));
-    if (all.some((state) => state === undefined || state.active === "activating")) quietSince = now;
+    if (all.some(isUnderWay)) quietSince = now;
+    if (all.some((state) => state?.notStarted === "missing")) limitMs = MISSING_LIMIT_MS;
     const quiet = now - quietSince >= QUIET_MS || all.every((state) => state && hasFailed(state));
-    if (quiet || now - begin >= LIMIT_MS) return states;
+    if (quiet || now - begin >= limitMs) return states;
     await sleep(LOOK_MS);
   }
+}
+
+/** Tells whether a start has no result yet. It is inactive while its machine looks for the required units. */
+function isUnderWay(state: UnitStateInfo | undefined): boolean {
+  if (state === undefined || state.active === "activating") return true;
+  return state.active === "inactive" && readinessOf(state) === "starting";
 }
 
 /** Whether a unit failed or could not be started, for example because a dependency failed. */
