@@ -189,7 +189,7 @@ function creation(
   if (taken !== undefined) {
     const message = `cannot add ${unit}: the service ${taken.service} has the unit ${taken.name}`;
     throw new NodeError("project-conflict", message, {
-      hint: "give it another Service= in its section [X-Compose]",
+      hint: "set another Service= in its file",
     });
   }
 
