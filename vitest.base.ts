@@ -73,7 +73,8 @@ export function tests(overrides: TestOptions = {}): ViteUserConfig {
 /** Returns the time limits of tests that start clusters. `PATIENCE` in the environment overrides the argument. */
 export function clusterTests(defaultPatience = 1): TestOptions {
   const patience = Math.max(1, Number(process.env["PATIENCE"]) || defaultPatience);
-  const limit = 180_000 * patience;
+  // The longest tests take 90 s, and some machines are three times as slow.
+  const limit = 360_000 * patience;
   return { testTimeout: limit, hookTimeout: limit, env: { PATIENCE: String(patience) } };
 }
 
