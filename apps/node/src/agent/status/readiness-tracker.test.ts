@@ -32,6 +32,8 @@ function launched({ isRetry = false, name = "web.service", ...given } = {}) {
     get verdict() {
       return failureCauseOf(unit.state) ?? unit.state.readiness;
     },
+    /** Judges it without publishing the result, as the verdict on its pod does. */
+    peek: () => tracker.judge({ ...facts, status }),
     set(fields) {
       Object.assign(facts, fields);
       publish();
@@ -90,6 +92,15 @@ describe("a start", () => {
     unit.set({ health: "healthy" });
     expect(unit.verdict).toBe("starting");
     unit.set({ awaitsPorts: false });
+    expect([unit.verdict, vi.getTimerCount()]).toEqual(["stable", 0]);
+  });
+
+  it("is published as stable if its pod was judged just before its own timer fired", () => {
+    const unit = launched();
+    const late = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 1_001);
+    expect(unit.peek().readiness).toBe("stable");
+    late.mockRestore();
+    unit.wait(1);
     expect([unit.verdict, vi.getTimerCount()]).toEqual(["stable", 0]);
   });
 

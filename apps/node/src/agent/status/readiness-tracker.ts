@@ -25,6 +25,8 @@ import { cannotRunProblem } from "./obstacles.js";
 const RECOVERED_MS_MAX = 60_000;
 /** A required unit may be missing for this long, because the same command may be starting it. */
 const MISSING_MS = 4_000;
+/** Covers the rounding of times. */
+const CLOCK_SLACK_MS = 1;
 
 /** The dependencies of {@link ReadinessTracker}. */
 export interface ReadinessTrackerOptions {
@@ -57,7 +59,8 @@ interface Memory {
   retriedLaunch: string | undefined;
   /** The loop that it was in before a reboot, until it settles, exits cleanly or crashes into a new one. */
   earlierLoop: Loop | undefined;
-  timer: NodeJS.Timeout | undefined;
+  /** Calls `onDue` at `atMs`, a time of `performance.now()`. */
+  alarm: { readonly atMs: number; readonly timer: NodeJS.Timeout } | undefined;
 }
 
 /** Keeps the history that the verdicts on this machine's units need. A settled unit has no timer. */
@@ -103,7 +106,8 @@ export class ReadinessTracker {
     this.#noteRetry(memory, facts);
 
     // Find the periods that the present run has yet to last.
-    const upMs = memory.up && performance.now() - memory.up.sinceMs;
+    const nowMs = performance.now();
+    const upMs = memory.up && nowMs - memory.up.sinceMs;
     const pendingMs: number[] = [];
     const hasLasted = (periodMs: number): boolean => {
       if (upMs === undefined) return false;
@@ -136,14 +140,14 @@ export class ReadinessTracker {
     });
     const hasRecovered = crashes === undefined || staysDown(status) || hasLasted(crashes.settleMs);
 
-    this.#setTimer(status.name, memory, pendingMs);
+    this.#setAlarm(status.name, memory, nowMs, pendingMs);
     const recovery = isProven ? undefined : recoveryOf(status, crashes);
     return { ...verdict, ...(!hasRecovered && { crashes }), ...(recovery && { recovery }) };
   }
 
   /** Forgets a unit that has left the machine. */
   forget(unit: string): void {
-    clearTimeout(this.#memories.get(unit)?.timer);
+    clearTimeout(this.#memories.get(unit)?.alarm?.timer);
     this.#memories.delete(unit);
     this.#streaks.forget(unit);
     this.#options.loops.set(unit, undefined);
@@ -162,17 +166,26 @@ export class ReadinessTracker {
     if (!hasSettled && this.#options.isRetry(status.name, launch)) memory.retriedLaunch = launch;
   }
 
-  #setTimer(unit: string, memory: Memory, pendingMs: readonly number[]): void {
-    clearTimeout(memory.timer);
+  #setAlarm(unit: string, memory: Memory, nowMs: number, pendingMs: readonly number[]): void {
+    // One that is due must still fire. A pod's verdict judges its containers, and does not publish theirs.
+    if (memory.alarm !== undefined && memory.alarm.atMs <= nowMs + CLOCK_SLACK_MS) return;
+
+    clearTimeout(memory.alarm?.timer);
+    memory.alarm = undefined;
     if (pendingMs.length === 0) return;
-    const delayMs = Math.ceil(Math.min(...pendingMs));
-    memory.timer = setTimeout(() => this.#options.onDue(unit), delayMs).unref();
+
+    const delayMs = Math.min(...pendingMs);
+    const fire = (): void => {
+      memory.alarm = undefined;
+      this.#options.onDue(unit);
+    };
+    memory.alarm = { atMs: nowMs + delayMs, timer: setTimeout(fire, Math.ceil(delayMs)).unref() };
   }
 
   #memoryOf(unit: string, hash: string): Memory {
     const known = this.#memories.get(unit);
     if (known?.hash === hash) return known;
-    clearTimeout(known?.timer);
+    clearTimeout(known?.alarm?.timer);
 
     const published = this.#options.publishedOf(unit);
     const couldNotRun = published?.hash === hash && failureCauseOf(published) === "cannot-run";
@@ -184,7 +197,7 @@ export class ReadinessTracker {
       checkedLaunch: undefined,
       retriedLaunch: undefined,
       earlierLoop: this.#options.loops.get(unit),
-      timer: undefined,
+      alarm: undefined,
     };
     this.#memories.set(unit, memory);
     return memory;
