@@ -126,4 +126,8 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   dataPlaces: { name: MACHINE },
   dockerGrant: { name: "shop/web" },
   dashboardProxy: { name: "cluster" },
+  announcement: { name: "1" },
+  acceptedFinding: { name: "1" },
+  writtenUpload: { name: `spare/${MACHINE}` },
+  backupRestores: { name: "latest" },
 };

@@ -51,6 +51,13 @@ export function stickyRecord(view: ClusterView, machine: string): Home {
   };
 }
 
+/** Tells whether the record of any volume's copy, or of any write to an upload, is unreadable. */
+function lacksCopies(view: ClusterView): boolean {
+  return view
+    .unreadableRecords()
+    .some(({ kind }) => kind === "volumeCopy" || kind === "writtenUpload");
+}
+
 /**
  * Records the machine of each new volume, and the home of each unit with data of its own. It runs before
  * each plan, so no plan moves such a unit first. A unit with a named volume or Sticky=yes does not start
@@ -116,6 +123,8 @@ export class Binder {
     if (unreadableOfUnit(view, unit) !== undefined) return;
     const home = this.#homeFor(unit, copies, recorded);
     if (home === recorded) return;
+    // The unit's data may be in a copy that cannot be read.
+    if (recorded?.anonymous && home?.machine !== recorded.machine && lacksCopies(view)) return;
 
     const key = keys.of("sticky", unit);
     const write = home === undefined ? deleteOp(key) : putOp(key, encodeRecord("sticky", home));
