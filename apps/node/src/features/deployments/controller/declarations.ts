@@ -68,6 +68,9 @@ export class DeclarationController implements Controller {
       return;
     }
 
+    // Without its declaration, the project would look like one that has yet to be imported.
+    if (view.isUnreadable("declaration", project)) return;
+
     const summary = this.#summaryOf(project);
     if (summary === this.#reconciled.get(project)) return;
     const write = await revisions.reconciliation(project);

@@ -28,17 +28,15 @@ export async function historyWrite(
   next: History,
   cluster: Cluster,
 ): Promise<GuardedWrite> {
-  const { store, keys, view } = cluster;
+  const { store, keys } = cluster;
   const { stored, compare } = reading;
   const { project } = stored;
 
   // Revisions expire once the newest has ended, because only then is it known which are needed.
   const newest = next.revisions.at(-1);
   const isAccepting = newest !== undefined && isOpen(newest);
-  // Without its declaration, a project only seems to have a revision that was never concluded.
-  const isBehind =
-    next.running?.asOf !== next.record.revision && !view.isUnreadable("declaration", project);
-  const hasNewResult = newest !== stored.revisions.at(-1) || isBehind;
+  const hasNewResult =
+    newest !== stored.revisions.at(-1) || next.running?.asOf !== next.record.revision;
   const expires = !isAccepting && newest !== undefined && hasNewResult;
   const kept = expires ? withoutExpired(next) : next;
 
