@@ -12,7 +12,9 @@ if (!hasServers) console.warn("skipped: needs postgresql and redis-server");
 
 /** Loads the shop's base images, localhost/postgres and localhost/redis, made of Debian's packages. */
 export async function loadBases(cluster: NetworkCluster): Promise<void> {
-  await Promise.all([loadBase(cluster, "postgres"), loadBase(cluster, "redis")]);
+  // Assembling an image blocks this process, which would let the other one's request time out.
+  await loadBase(cluster, "postgres");
+  await loadBase(cluster, "redis");
 }
 
 /** Loads one of them. */
