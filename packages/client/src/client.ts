@@ -51,6 +51,7 @@ import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
 import type { RawExecInput, RawExecOutput } from "./exec-frames.js";
 import { openExec } from "./exec-stream.js";
+import { GitClient } from "./git.js";
 import { ImageClient } from "./images.js";
 import { IngressClient } from "./ingress.js";
 import { readJournal, searchJournal } from "./journal-stream.js";
@@ -119,6 +120,8 @@ export class Client {
   readonly projects: ProjectClient;
   /** The deployments that change projects. */
   readonly deployments: DeploymentClient;
+  /** Projects that follow a Git repository. */
+  readonly git: GitClient;
   /** The keys of containers with `Store=`. */
   readonly stores: StoreClient;
   /** The Docker socket that containers mount. */
@@ -146,6 +149,7 @@ export class Client {
     this.pools = new PoolClient(this.#connection);
     this.projects = new ProjectClient(this.#connection);
     this.deployments = new DeploymentClient(this.#connection);
+    this.git = new GitClient(this.#connection);
     this.stores = new StoreClient(this.#connection);
     this.dockerSocket = new DockerSocketClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);

@@ -35,6 +35,7 @@ export type {
 export type { ErrorBody, ErrorReason } from "./api/errors.js";
 export type * from "./api/events.js";
 export type { ExecInput, ExecOutput, PostExec, TerminalSize } from "./api/exec.js";
+export * from "./api/git.js";
 export type * from "./api/history.js";
 export type {
   AciQuery,
@@ -209,6 +210,7 @@ export type { FindingCode } from "./doctor/codes.js";
 export type { Endpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
 export type { RawExecInput, RawExecOutput } from "./exec-frames.js";
+export type { GitClient } from "./git.js";
 export type { ImageClient, ProgressOptions } from "./images.js";
 export type { IngressClient } from "./ingress.js";
 export type { MembershipClient } from "./membership.js";

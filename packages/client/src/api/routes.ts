@@ -12,6 +12,7 @@ import type { DockerSocketRoutes } from "./docker-socket.js";
 import type { AcceptedFinding, Diagnosis, PostFinding } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
+import type { GitRoutes } from "./git.js";
 import type { HistoryRoutes } from "./history.js";
 import type { ImageRoutes } from "./images.js";
 import type { IngressRoutes } from "./ingress.js";
@@ -111,6 +112,7 @@ export interface Routes
     AutoUpdateRoutes,
     DeploymentRoutes,
     DockerSocketRoutes,
+    GitRoutes,
     HistoryRoutes,
     IngressRoutes,
     TrustRoutes,

@@ -33,7 +33,7 @@ export function targetOwner(
     }
     const collection = route.split("/")[3] ?? "";
     const [name = "", ...others] = target.split(" ", 1).join().split(",");
-    if (isOneOf(collection, ["projects", "deployments", "stores"]))
+    if (isOneOf(collection, ["projects", "deployments", "stores", "git"]))
       return ownership.project(name) && name;
     const kind = KINDS.get(collection);
     const owner = kind && name ? ownership.ownerOf(kind, name) : undefined;

@@ -95,6 +95,16 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/deployments/:name/:id/cancel": DEPLOYMENT,
   "GET /flotilla/v1/deployments/:name/:id": DEPLOYMENT,
   "GET /flotilla/v1/deployments/:name/:id/progress": DEPLOYMENT,
+  "GET /flotilla/v1/git": {
+    show: (all, scope) => all.filter(({ project }) => project === scope.project),
+  },
+  "GET /flotilla/v1/git/:name": OWN_PROJECT,
+  "PUT /flotilla/v1/git/:name": OWN_PROJECT,
+  "DELETE /flotilla/v1/git/:name": OWN_PROJECT,
+  "POST /flotilla/v1/git/:name/pause": OWN_PROJECT,
+  "POST /flotilla/v1/git/:name/resume": OWN_PROJECT,
+  "POST /flotilla/v1/git/:name/check": OWN_PROJECT,
+  "POST /flotilla/v1/git/:name/accept": OWN_PROJECT,
   "DELETE /flotilla/v1/stores/:name": OWN_PROJECT,
   "GET /flotilla/v1/docker-socket": {
     show: (info, scope) => ({
