@@ -1,14 +1,22 @@
 import { isIPv4 } from "node:net";
 import { UnitsError } from "@flotilla/units";
 import { formatPool, isMacAddress, parsePool } from "@flotilla/units/internal";
-import type { Network, Project } from "../model/project.js";
+import type { IpamPool, Network, Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
 import type { Report } from "./report.js";
 
 const NOT_ALLOWED = "ignored: only an admin can give a network a subnet";
 
-const isIpv6Pool = ({ subnet = "" }: { readonly subnet?: string }): boolean => subnet.includes(":");
+/** Since Docker 29, such a subnet asks only for a size. */
+const ANY_SUBNET = /^0\.0\.0\.0\/([1-9]|[12]\d|3[0-2])$/;
+
+/** Returns the first pool that names an IPv4 subnet. */
+function usedPool({ ipam }: Network): IpamPool | undefined {
+  return ipam.config?.find(
+    ({ subnet }) => subnet && !subnet.includes(":") && !ANY_SUBNET.test(subnet),
+  );
+}
 
 /** Tells whether a network's containers are directly on a network of the machines. */
 export function hasUplink(network: Network | undefined): boolean {
@@ -17,8 +25,8 @@ export function hasUplink(network: Network | undefined): boolean {
 
 /** Returns a network's subnet and driver as options of Network=, or "" if it has neither. */
 function poolOf(network: Network): string {
-  const { driver, driver_opts: options = {}, ipam } = network;
-  const pool = ipam.config?.find((one) => one.subnet && !isIpv6Pool(one));
+  const { driver, driver_opts: options = {} } = network;
+  const pool = usedPool(network);
   return formatPool({
     subnet: pool?.subnet,
     gateway: pool?.gateway || undefined,
@@ -44,14 +52,13 @@ export function checkPools({ networks }: Project, report: Report): void {
         "harmless",
       );
     }
-    const used = ipam.config?.find((one) => one.subnet && !isIpv6Pool(one));
+    const used = usedPool(network);
     for (const [index, pool] of (ipam.config ?? []).entries()) {
       if (pool === used) continue;
-      report.warn(
-        [...path, "ipam", "config", index],
-        "ignored: a network has one subnet, of IPv4",
-        "harmless",
-      );
+      const reason = ANY_SUBNET.test(pool.subnet ?? "")
+        ? "the cluster assigns the addresses"
+        : "a network has one subnet, of IPv4";
+      report.warn([...path, "ipam", "config", index], `ignored: ${reason}`, "harmless");
     }
     const fault = faultOf(network);
     if (fault !== undefined) report.refuse(path, fault.message, fault.hint);

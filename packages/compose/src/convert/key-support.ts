@@ -48,7 +48,7 @@ const SERVICE: Rules<Service> = {
   ...all("converted", "cpus", "cpu_shares", "cpu_quota", "cpu_period", "cpuset", "pids_limit"),
   ...all("converted", "mem_limit", "mem_reservation", "memswap_limit", "oom_score_adj"),
   ...all(WINDOWS, "cpu_count", "cpu_percent", "credential_spec", "isolation"),
-  ...all("converted", "tty", "stdin_open"),
+  ...all("converted", "tty", "stdin_open", "umask"),
   ...all({ ignored: "cgroup v2 has no such setting" }, "mem_swappiness", "oom_kill_disable"),
   annotations: METADATA,
   label_file: "converted",
@@ -103,6 +103,7 @@ const DEPLOY: Rules<Deploy> = {
 
 const ATTACHMENT: Rules<ServiceNetwork> = {
   ...all("converted", "aliases", "ipv4_address", "mac_address", "gw_priority"),
+  use_service_name_alias: "converted",
   priority: {
     ignored: "it chooses only the network of mac_address; gw_priority chooses the default route",
   },

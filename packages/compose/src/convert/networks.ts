@@ -1,3 +1,4 @@
+import type { Service } from "../model/service.js";
 import { addressOptions, hasUplink } from "./addresses.js";
 import type { ServiceContext } from "./context.js";
 import { joinedNetworks, writeNetworkLabels } from "./joined-networks.js";
@@ -60,10 +61,11 @@ function networkMode({ project, service }: ServiceContext): string | undefined {
 }
 
 function writeAttachments(context: ServiceContext): void {
-  const { service, unit } = context;
+  const { name, service, unit } = context;
   const networks = joinedNetworks(context);
   for (const { key, name: network, internal } of networks) {
-    const aliases = service.networks?.[key]?.aliases ?? [];
+    const hasOwnName = !hasNameEverywhere(service) && hasNameOn(service, key);
+    const aliases = [...(hasOwnName ? [name] : []), ...(service.networks?.[key]?.aliases ?? [])];
     const invalid = [network, ...aliases].find((one) => !NAME.test(one));
     if (invalid !== undefined) {
       const hint = "use letters, digits, _, . and -";
@@ -79,8 +81,31 @@ function writeAttachments(context: ServiceContext): void {
   }
   writeNetworkLabels(context, networks);
   writeAliases(context);
+  writeLinks(context);
+}
+
+/** Tells whether a service's name resolves on one of its networks. */
+function hasNameOn({ networks }: Service, key: string): boolean {
+  return networks?.[key]?.use_service_name_alias !== false;
+}
+
+function hasNameEverywhere(service: Service): boolean {
+  return Object.keys(service.networks ?? {}).every((key) => hasNameOn(service, key));
+}
+
+/** Converts `links`. A link is another name for the linked service's own. */
+function writeLinks({ project, service, unit }: ServiceContext): void {
   for (const [index, link] of (service.links ?? []).entries()) {
-    if (link.includes(":")) unit.plain("Container.NetworkLink", link, ["links", index]);
+    const [name = "", alias] = link.split(":");
+    const linked = project.services[name];
+    const shared = Object.keys(linked?.networks ?? {}).filter((key) =>
+      Object.hasOwn(service.networks ?? {}, key),
+    );
+    if (linked && shared.length > 0 && !shared.some((key) => hasNameOn(linked, key))) {
+      const hint = `remove the link, and add the name to the aliases of ${name}`;
+      unit.refuse(["links", index], `${name} has use_service_name_alias: false`, hint);
+    }
+    if (alias !== undefined) unit.plain("Container.NetworkLink", link, ["links", index]);
   }
 }
 
@@ -88,12 +113,14 @@ function writeAttachments(context: ServiceContext): void {
 function writeAliases({ name, service, oneOff, unit }: ServiceContext): void {
   if (oneOff?.command === "compose" && !oneOff.useAliases) return;
   const isGeneratedName = oneOff?.command === "docker" && !oneOff.isNamed;
-  if (!isGeneratedName) unit.plain("Container.NetworkAlias", name, []);
+  const isNameShared = hasNameEverywhere(service);
+  if (isNameShared && !isGeneratedName) unit.plain("Container.NetworkAlias", name, []);
 
   // As aliases, these names keep their address when the container moves.
   const { container_name: container, hostname } = service;
-  if (container !== name) unit.plain("Container.NetworkAlias", container, ["container_name"]);
-  if (hostname !== name && hostname !== container) {
+  const isNew = (alias: string | undefined): boolean => !isNameShared || alias !== name;
+  if (isNew(container)) unit.plain("Container.NetworkAlias", container, ["container_name"]);
+  if (isNew(hostname) && hostname !== container) {
     unit.plain("Container.NetworkAlias", hostname, ["hostname"]);
   }
 }

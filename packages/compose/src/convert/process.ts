@@ -24,6 +24,10 @@ export function writeProcess(context: ServiceContext): void {
     unit.plain("Container.GroupAdd", group, ["group_add", index]);
   }
   unit.plain("Container.WorkingDir", service.working_dir, ["working_dir"]);
+  if (service.umask !== undefined) {
+    // umask(2) uses only the permission bits.
+    unit.raw("Service.UMask", (service.umask & 0o777).toString(8).padStart(4, "0"), ["umask"]);
+  }
   if (service.user?.split(":").some((id) => Number(id) > PRIVATE_ID_MAX)) {
     unit.warn(
       ["user"],

@@ -96,6 +96,8 @@ export interface Service extends Extensions {
   readonly tmpfs?: readonly string[];
   readonly tty?: boolean;
   readonly ulimits?: Mapping<Ulimit>;
+  /** The mask as a number, such as `0o027`. */
+  readonly umask?: number;
   readonly use_api_socket?: boolean;
   readonly user?: string;
   readonly userns_mode?: string;
@@ -171,6 +173,8 @@ export interface ServiceNetwork extends Extensions {
   readonly link_local_ips?: readonly string[];
   readonly mac_address?: string;
   readonly priority?: number;
+  /** If false, the service's name does not resolve on this network. */
+  readonly use_service_name_alias?: boolean;
 }
 
 /** A published port. A range of container ports becomes one entry for each port. */

@@ -25,7 +25,7 @@ import {
   strings,
   textOrEmpty,
 } from "./collections.js";
-import { integer, integerIn, string, stringOf, text } from "./scalars.js";
+import { boolean, integer, integerIn, kept, string, stringOf, text } from "./scalars.js";
 import { invalid, mismatch, type Shape } from "./shape.js";
 
 const port = object(
@@ -82,6 +82,7 @@ export const serviceNetworks: Shape = listOrMap(
         link_local_ips: settings,
         mac_address: string,
         priority: integer,
+        use_service_name_alias: kept(boolean),
       }),
       null,
     ),

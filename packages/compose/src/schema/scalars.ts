@@ -1,4 +1,5 @@
 import { formatPath, type Node, type Scalar, scalar } from "../document/node.js";
+import { resolvePlain } from "../document/plain-scalar.js";
 import type { KeyPath } from "../model/project.js";
 import { locating } from "../session.js";
 import { suggest } from "../suggest.js";
@@ -100,6 +101,15 @@ export const fileMode: Shape = scalarShape("a file mode", (node, path) => {
   const octal = typeof node.value === "number" ? node.value.toString(8) : node.text;
   if (/^[0-7]{1,11}$/.test(octal)) return `0${Number.parseInt(octal, 8).toString(8)}`;
   throw invalid(node, path, `is not a file mode: "${node.text}"`, "write octal, such as 0440");
+});
+
+/** A umask. As in Docker Compose, both numbers and strings are octal only after `0` or `0o`. */
+export const umask: Shape = scalarShape("a umask", (node, path) => {
+  const { value } = resolvePlain(node.text);
+  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value < 2 ** 32) {
+    return value;
+  }
+  throw invalid(node, path, `is not a umask: "${node.text}"`, "write octal, such as 0027");
 });
 
 export function oneOf(...values: string[]): Shape {

@@ -35,6 +35,7 @@ import {
   string,
   stringOf,
   text,
+  umask,
 } from "./scalars.js";
 import { invalid, type Shape } from "./shape.js";
 
@@ -202,6 +203,7 @@ export const service: Shape = object(
     tmpfs: oneOrMore(settings),
     tty: boolean,
     ulimits,
+    umask: kept(orNull(umask)),
     use_api_socket: boolean,
     user: string,
     userns_mode: string,

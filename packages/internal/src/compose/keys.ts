@@ -69,6 +69,7 @@ const UNIT_KEYS: Readonly<Record<string, readonly string[]>> = {
   tmpfs: ["Tmpfs"],
   tty: ["Tty"],
   ulimits: ["Ulimit"],
+  umask: ["UMask"],
   user: ["User"],
   userns_mode: ["UserNS"],
   volumes: [

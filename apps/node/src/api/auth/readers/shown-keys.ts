@@ -21,7 +21,7 @@ const KEYS_BY_SECTION: Readonly<Record<string, string>> = {
     MemoryMax MemorySwapMax NoNewPrivileges NotifyAccess OOMScoreAdjust PrivateTmp ProtectHome
     ProtectSystem RemainAfterExit Restart RestartMaxDelaySec RestartSec RestartSteps RuntimeMaxSec
     Slice Sockets StateDirectory SuccessExitStatus TasksMax TimeoutSec TimeoutStartSec TimeoutStopSec
-    Type WatchdogSec`,
+    Type UMask WatchdogSec`,
   Socket: "Accept ListenDatagram ListenStream Service",
   Timer: `AccuracySec OnActiveSec OnBootSec OnCalendar OnStartupSec OnUnitActiveSec OnUnitInactiveSec
     Persistent RandomizedDelaySec Unit`,

@@ -251,7 +251,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
       any,
       `AllowedCPUs CPUWeight MemoryHigh MemoryLow MemorySwapMax RemainAfterExit Restart
        RestartMaxDelaySec RestartSec RestartSteps RuntimeMaxSec SuccessExitStatus TasksMax
-       TimeoutStartSec TimeoutStopSec Type`,
+       TimeoutStartSec TimeoutStopSec Type UMask`,
     ),
     CPUQuota: only(/^[1-9]\d*%$/, "it must be a whole percentage"),
     MemoryMax: only(/^[1-9]\d*[KMGT]?$/, "it must be a number of bytes"),
