@@ -13,8 +13,9 @@ async function start() {
   return {
     ...world,
     kept: () => checkpointsOf(world.view, "shop").map(({ revision }) => revision),
-    async failUpdate() {
-      const update = await world.up(shop(++version, { act: "fail" }), { checkpoint: true });
+    async failUpdate(accept = []) {
+      const services = shop(++version, { act: "fail" });
+      const update = await world.up(services, { checkpoint: true, accept });
       expect(update.phase).toBe("failed");
       world.write("damaged");
       return update;
@@ -26,15 +27,19 @@ async function start() {
   };
 }
 
-it("takes another checkpoint after ten failed updates that were undone", async () => {
+it("asks before another checkpoint deletes the oldest, after ten failed updates that were undone", async () => {
   const world = await start();
   for (let round = 0; round < 10; round++) {
     await world.restore((await world.failUpdate()).checkpointOf);
   }
   expect(world.kept()).toEqual(range(1, 20));
 
-  const { plan, checkpointOf } = await world.failUpdate();
-  expect(plan.warnings).toEqual([expect.stringContaining("replaces that of revision 1, even if")]);
+  await expect(world.failUpdate()).rejects.toMatchObject({
+    consequences: [{ name: "checkpoint-limit:1", class: "loses-data" }],
+  });
+  expect(world.kept()).toEqual(range(1, 20));
+
+  const { checkpointOf } = await world.failUpdate(["checkpoint-limit:1"]);
   expect(world.kept()).toEqual(range(2, 21));
   await world.restore(checkpointOf);
   expect(world.leftovers()).toEqual([]);
@@ -42,13 +47,13 @@ it("takes another checkpoint after ten failed updates that were undone", async (
 
 it("keeps the last good data at the limit, and deletes nothing if the new checkpoint fails", async () => {
   const world = await start();
-  for (let attempt = 0; attempt < 22; attempt++) await world.failUpdate();
+  for (let attempt = 0; attempt < 22; attempt++) await world.failUpdate(["checkpoint-limit"]);
   expect(world.kept()).toEqual([1, ...range(3, 22)]);
 
   const { around } = world.hooks;
   world.hooks.around = (name, work) =>
     name === "copy m1" ? Promise.reject(new Error("the disk is full")) : work();
-  expect((await world.failUpdate()).data).toBe("failed");
+  expect((await world.failUpdate(["checkpoint-limit"])).data).toBe("failed");
   expect(world.kept()).toEqual([1, ...range(3, 22)]);
 
   world.hooks.around = around;

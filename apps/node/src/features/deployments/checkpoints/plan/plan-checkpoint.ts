@@ -1,5 +1,5 @@
 import type { CheckpointPlan, Consequence, OmittedData, Warning } from "@flotilla/client";
-import { consequence, harmless, requested } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
@@ -131,7 +131,8 @@ export async function withCheckpoint(
 
   // The oldest checkpoints are deleted once the deployment has succeeded, and beyond the limit also if it fails.
   const existing = requestedCheckpoints(options.view, project);
-  const limited = withinLimit(extended, expiredCheckpoints(existing, revisions, CHECKPOINTS_MAX));
+  const beyondLimit = expiredCheckpoints(existing, revisions, CHECKPOINTS_MAX);
+  const limited = withinLimit(extended, project, beyondLimit);
   return withDrops(limited, expiredCheckpoints(existing, revisions, keep));
 }
 
@@ -252,15 +253,18 @@ function withSkipReason(program: Program, reason: string, omitted: OmittedData[]
   return withFacts(program, { checkpoint: { reason, data: [], omitted } });
 }
 
-/** Deletes the checkpoints beyond the limit as soon as the new one exists, and says so. */
-function withinLimit(program: Program, surplus: readonly Checkpoint[]): Program {
-  if (surplus.length === 0) return program;
-  const which = surplus.length === 1 ? "that of revision" : "those of revisions";
-  const revisions = surplus.map(({ revision }) => revision).join(", ");
-  const warning = requested(
-    `warning: a project keeps at most ${CHECKPOINTS_MAX} checkpoints, so the new one replaces ${which} ${revisions}, even if the deployment fails`,
+/** Deletes the checkpoints beyond the limit as soon as the new one exists, if the request accepts that. */
+function withinLimit(program: Program, project: string, surplus: readonly Checkpoint[]): Program {
+  const losses = surplus.map(({ revision }) =>
+    consequence(
+      "checkpoint-limit",
+      String(revision),
+      `a project keeps at most ${CHECKPOINTS_MAX} checkpoints, so the new one deletes that of revision ${revision}, even if the deployment fails`,
+      `delete one that you do not need with flotilla compose -p ${project} rm-checkpoint REVISION`,
+    ),
   );
-  return withWarnings(withDropsAfterData(program, surplus), [warning]);
+  if (losses.length === 0) return program;
+  return withConsequences(withDropsAfterData(program, surplus), losses);
 }
 
 /** Returns the reasons if no rollback to the revision can be planned. The plan itself is thrown away. */

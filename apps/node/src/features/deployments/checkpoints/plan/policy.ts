@@ -17,7 +17,7 @@ import { firstCheckpointFrom } from "../../rollback/way-back.js";
 /** The number of checkpoints that a project without a policy keeps. */
 export const KEPT_BY_DEFAULT = 3;
 
-/** Failed deployments and rollbacks exceed a policy's number. At this one, a new checkpoint replaces the oldest. */
+/** Failed deployments and rollbacks exceed a policy's number. At this one, a request must accept the loss of the oldest. */
 export const CHECKPOINTS_MAX = 20;
 
 /** The longest time for which a default checkpoint is kept. */
