@@ -127,9 +127,12 @@ describe.runIf(canRunNetworkCluster && hasPostgresImages)(
       const before = await shop.contents();
       expect(before).toMatch(/^5000\|\w{32}\nCREATE ROLE shop;\n7MB\n100\n$/);
 
+      await shop.asAdmin("COPY orders TO '/var/lib/postgresql/data/orders.csv';");
+
       await shop.follow("Upgrade");
       expect([await shop.major(), await shop.contents()]).toEqual([18, before]);
-      expect(await shop.ok("flotilla compose exec -T db ls -A /var/lib/postgresql")).toBe("18\n");
+      const kept = await shop.ok("flotilla compose exec -T db ls -A /var/lib/postgresql");
+      expect(kept).toBe("18\norders.csv\n");
       await shop.order();
       const after = await shop.contents();
 
