@@ -172,7 +172,10 @@ export const AREAS = {
       cli("saved-contexts/ssh-logins"),
       commands("member cloud-config"),
     ],
-    tests: [harnessTests("membership join ssh-setup force-new-cluster"), daemonTests("locked-out")],
+    tests: [
+      harnessTests("membership join ssh-setup nat force-new-cluster"),
+      daemonTests("locked-out"),
+    ],
   },
   "pools and autoscaling": {
     sources: [features("pools scaling"), packages("cloud"), commands("pool autoscale")],

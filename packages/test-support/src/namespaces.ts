@@ -3,8 +3,6 @@ import { once } from "node:events";
 import { promisify } from "node:util";
 
 const run = promisify(execFile);
-const SUBNET = "10.77.0";
-const GATEWAY = `${SUBNET}.254`;
 
 /** A host on a {@link TestNetwork}, with its own network and host name. */
 export interface TestHost {
@@ -41,17 +39,25 @@ export class TestNetwork implements AsyncDisposable {
   readonly #holders: ChildProcess[] = [];
   #bridge = 0;
   #hosts = 0;
+  #subnet = "";
 
-  static async create(): Promise<TestNetwork> {
+  /** `subnet` is the first three bytes of its addresses. The hosts count from 1, and the bridge has 254. */
+  static async create({ subnet = "10.77.0" }: { subnet?: string } = {}): Promise<TestNetwork> {
     const network = new TestNetwork();
+    network.#subnet = subnet;
     network.#bridge = await network.#hold();
     await ip(
       network.#bridge,
       "link add name br0 address 02:77:00:00:00:fe type bridge",
-      `address add ${GATEWAY}/24 dev br0`,
+      `address add ${subnet}.254/24 dev br0`,
       "link set br0 up",
     );
     return network;
+  }
+
+  /** The ID of a process in the bridge's namespace. */
+  get pid(): number {
+    return this.#bridge;
   }
 
   /** Prefix this to a command to run it in the bridge's namespace, for example to filter packets. */
@@ -62,7 +68,7 @@ export class TestNetwork implements AsyncDisposable {
   /** Adds a host whose default route leads to the bridge. */
   async addHost(name: string): Promise<TestHost> {
     const number = ++this.#hosts;
-    const address = `${SUBNET}.${number}`;
+    const address = `${this.#subnet}.${number}`;
     const port = `port${number}`;
     let pid = await this.#plugIn(name, number);
     return {
@@ -94,9 +100,9 @@ export class TestNetwork implements AsyncDisposable {
     await ip(
       pid,
       "link set lo up",
-      `address add ${SUBNET}.${number}/24 dev eth0`,
+      `address add ${this.#subnet}.${number}/24 dev eth0`,
       "link set eth0 up",
-      `route add default via ${GATEWAY}`,
+      `route add default via ${this.#subnet}.254`,
     );
     await run("nsenter", ["--target", String(pid), "--uts", "hostname", name]);
     return pid;

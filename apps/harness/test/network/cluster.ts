@@ -213,6 +213,7 @@ export class NetworkCluster implements AsyncDisposable {
     name: string,
     flags: readonly string[] = [],
     bin?: string,
+    network: TestNetwork = this.network,
   ): Promise<NetworkMachine> {
     const hasTtl = flags.some((flag) => flag.startsWith("--machine-ttl"));
     const ttl = hasTtl || this.keepsDefaultTtl ? [] : ["--machine-ttl=30"];
@@ -222,7 +223,7 @@ export class NetworkCluster implements AsyncDisposable {
     // Otherwise a kernel without WireGuard would run the slow wireguard-go.
     const hasBackend = flags.some((flag) => flag.startsWith("--network-backend"));
     const backend = hasBackend ? [] : ["--network-backend=vxlan"];
-    const host = await this.network.addHost(name);
+    const host = await network.addHost(name);
     const all = [...ttl, ...resolver, ...backend, ...flags];
     const machine = new NetworkMachine(this.root, host, all, bin, this.#diskBytes);
     this.machines.push(machine);

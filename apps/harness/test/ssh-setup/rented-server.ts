@@ -14,13 +14,17 @@ export const DEBIAN = {
 
 export const canRentServers = !NO_SYSTEMD && canRunNetworkCluster && existsSync(DEBIAN[13]);
 
-const PREPARE = `name=$1 key=$2 repository=$3
+/** The network's parameters belong to this namespace. Containers can mount /proc only if one is uncovered. */
+const UNCOVER_PROC =
+  "mkdir /.proc; mount -t proc proc /.proc; mount --bind /.proc/sys/net /proc/sys/net";
+
+/** A script that does what a provider does. It takes the host name, a public key and apt's repository. */
+export const PREPARE = `name=$1 key=$2 repository=$3
 hostname "$name"
+echo "$name" >/etc/hostname
 echo "127.0.0.1 localhost $name" >/etc/hosts
 echo "nameserver 127.0.0.1" >/etc/resolv.conf
 echo "deb [trusted=yes] file:$repository ./" >/etc/apt/sources.list
-# The network's parameters belong to this namespace. Containers can mount /proc only if one is uncovered.
-mkdir /.proc && mount -t proc proc /.proc && mount --bind /.proc/sys/net /proc/sys/net
 
 useradd --create-home --password '*' deploy
 echo 'deploy ALL=(ALL) NOPASSWD:ALL' >>/etc/sudoers
@@ -51,6 +55,7 @@ export async function rentServer(
     runIp(enter, `link set eth0 netns ${host.pid}`);
     runIp(host.networkPrefix, `address add ${ip}/24 dev eth0`);
     runIp(host.networkPrefix, "link set eth0 up");
+    await host.sh(UNCOVER_PROC);
     await host.sh(PREPARE, name, publicKey, repository);
     return { host, ip };
   } catch (error) {
