@@ -178,6 +178,7 @@ export type { ProjectSource, SourceFile, SourceInfo, SourceQuery } from "./api/s
 export * from "./api/stores.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
 export type * from "./api/trust.js";
+export type * from "./api/underlay.js";
 export type {
   DesiredState,
   Explanation,

@@ -15,6 +15,7 @@ import type {
   PostClientCertificate,
   PostJoinToken,
 } from "./api/membership.js";
+import type { PostUnderlayInvitation, UnderlayInvitation, UnderlayPath } from "./api/underlay.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
@@ -73,6 +74,25 @@ export class MembershipClient {
   async revokeJoinToken(id: string, options?: CallOptions): Promise<void> {
     const input = { ...options, parameters: { id } };
     await call(this.#connection, "DELETE /flotilla/v1/join-tokens/:id", input);
+  }
+
+  /** Gives a machine that cannot connect directly an address in the underlay, before it joins. */
+  inviteToUnderlay(
+    body: PostUnderlayInvitation,
+    options?: CallOptions,
+  ): Promise<UnderlayInvitation> {
+    return call(this.#connection, "POST /flotilla/v1/underlay/invitations", { ...options, body });
+  }
+
+  /** Withdraws the invitation of a machine that has not joined. */
+  async withdrawInvitation(id: string, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { id } };
+    await call(this.#connection, "DELETE /flotilla/v1/underlay/invitations/:id", input);
+  }
+
+  /** Lists the paths through the underlay from the machine that answers. */
+  underlayPaths(options?: CallOptions): Promise<UnderlayPath[]> {
+    return call(this.#connection, "GET /flotilla/v1/underlay/paths", options);
   }
 
   /** Lists the valid client certificates. */

@@ -62,6 +62,8 @@ export const CAPABILITIES = {
   successors: "nothing",
   /** Has /root for `%h`, and pauses the writers of paths that begin with such a specifier. */
   "system-directories": "nothing",
+  /** Can connect to distant machines through WireGuard. */
+  underlay: "records",
   /** Was started from a slot, so `flotilla update` can update it. */
   updates: "nothing",
   /** Applies the mount options that `[X-Compose]` names, such as those of shares. */

@@ -12,6 +12,8 @@ export {
   DNS_PORT,
   STORE_PORT,
   TUNNEL_PORTS,
+  UNDERLAY_LINK,
+  UNDERLAY_PORT,
   vethName,
 } from "./names.js";
 export { mainAddress, outwardEndpoint } from "./plan/interfaces.js";

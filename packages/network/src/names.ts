@@ -18,6 +18,12 @@ export const TUNNEL_LINKS: Readonly<Record<Backend, string>> = {
 /** The UDP port of each backend. They differ from the defaults, which other software on the host may use. */
 export const TUNNEL_PORTS: Readonly<Record<Backend, number>> = { vxlan: 8473, wireguard: 51_873 };
 
+/** The WireGuard link between machines that NAT separates. It lacks {@link PREFIX}, which firewalls trust. */
+export const UNDERLAY_LINK = "flt-underlay";
+
+/** The UDP port of {@link UNDERLAY_LINK}. */
+export const UNDERLAY_PORT = 51_874;
+
 /** The firewall refuses TCP connections and UDP datagrams to this port of a gateway, which shows that its host is up. */
 export const PROBE_PORT = 9;
 

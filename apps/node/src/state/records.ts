@@ -10,6 +10,7 @@ import { NOTICE_KINDS } from "./kinds/notices.js";
 import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
 import { ROLLOUT_KINDS } from "./kinds/rollouts.js";
 import { RUN_KINDS } from "./kinds/runs.js";
+import { UNDERLAY_KINDS } from "./kinds/underlay.js";
 import { UNIT_STATE_KINDS } from "./kinds/unit-state.js";
 import { TRIAL_KINDS } from "./membership/trial.js";
 
@@ -28,6 +29,7 @@ export const BASE_KINDS = {
   ...ROLLOUT_KINDS,
   ...RUN_KINDS,
   ...TRIAL_KINDS,
+  ...UNDERLAY_KINDS,
   ...UNIT_STATE_KINDS,
 } as const;
 

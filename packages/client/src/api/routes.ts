@@ -37,6 +37,7 @@ import type { SecretRoutes } from "./secrets.js";
 import type { StoreRoutes } from "./stores.js";
 import type { NewToken, PostToken, TokenInfo } from "./tokens.js";
 import type { TrustRoutes } from "./trust.js";
+import type { UnderlayRoutes } from "./underlay.js";
 import type {
   Explanation,
   JournalLine,
@@ -126,6 +127,7 @@ export interface Routes
     ProjectRoutes,
     SecretRoutes,
     StoreRoutes,
+    UnderlayRoutes,
     UpdateRoutes,
     VolumeRoutes {
   /**

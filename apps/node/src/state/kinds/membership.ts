@@ -27,6 +27,8 @@ const schemas = {
     joinedAt: v.number(),
     /** The name of the pool's machine whose single-use token it joined with. */
     poolMachine: v.exactOptional(v.string()),
+    /** It has joined through the underlay. `exposed`: the others reach it; else it is behind NAT. */
+    distant: v.exactOptional(fields({ exposed: v.boolean() })),
     /** When its pool locked it out, in milliseconds since the epoch. */
     removedAt: v.exactOptional(v.number()),
   }),

@@ -137,5 +137,17 @@ function infoOf(
   const isDown = live === undefined || (isSettled && live.handedOver);
   const state = record.removed ? "removed" : isDown ? "down" : running;
   const version = isDown ? undefined : live?.version;
-  return { id, name, role, state, ...part, ip, api, joinedAt, ...(version && { version }) };
+  const distant = record.distant && { distant: { exposed: record.distant.exposed } };
+  return {
+    id,
+    name,
+    role,
+    state,
+    ...part,
+    ip,
+    api,
+    joinedAt,
+    ...(version && { version }),
+    ...distant,
+  };
 }
