@@ -21,7 +21,7 @@ function emptyCluster(consequences = []) {
     units: async () => [],
     findUnit: async () => undefined,
     plan: async () => ({ units: [], waiting: [] }),
-    projects: { list: async () => [] },
+    projects: { list: async () => [], check: async () => ({ limited: false, refusals: [] }) },
     volumes: { list: async () => [] },
     secrets: { list: async () => [], set: async (kind) => void changes.push(`set ${kind}`) },
     deployments: {

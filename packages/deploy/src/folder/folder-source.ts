@@ -7,6 +7,7 @@ import type { PlanContext, Proposal, Source } from "../pipeline/source.js";
 import { requireSupported } from "../supported-cluster.js";
 import { asProjectPlan, type ProjectPlan } from "../up/project-plan.js";
 import { folderNameOf } from "./compiler/listing.js";
+import { checkConfinement } from "./confinement.js";
 import { folderDataInDocker } from "./docker-volumes.js";
 import { type PreparedFolder, prepareFolder } from "./plan/prepare.js";
 import { placementRequest, refuseEdits, refuseStranded } from "./refusals.js";
@@ -65,6 +66,7 @@ async function propose(context: PlanContext, choices: FolderChoices): Promise<Fo
 
   const prepared = await prepareFolder(context, directory, { replace: mode !== "start" });
   if (mode === "start") refuseEdits(directory, prepared);
+  const isLimited = await checkConfinement(api, directory, prepared);
   const simulated = placementRequest(prepared);
   const placement = { request: simulated, result: await api.plan(simulated) };
   if (!context.isDryRun) refuseStranded(directory, prepared, placement.result);
@@ -78,7 +80,10 @@ async function propose(context: PlanContext, choices: FolderChoices): Promise<Fo
     request,
     release: choices,
     consequences: plan.consequences,
-    upload: { reservation: { folder: true }, send: ({ signal }) => prepared.provide(signal) },
+    upload: {
+      reservation: { folder: true },
+      send: ({ signal }) => prepared.provide(signal, { isLimited }),
+    },
     // Only the submission looks up the images' tags, so its plan has all warnings.
     onSubmitted(submitted) {
       for (const message of submitted.plan.warnings) context.warn({ code: "cluster", message });

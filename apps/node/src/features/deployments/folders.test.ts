@@ -1,8 +1,10 @@
+import { withPins } from "@flotilla/client/internal";
 import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";
 import { ExitController } from "../../engine/exits/exit-controller.js";
+import { CONFINED_PIN } from "../../state/capabilities/confined.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { currentRunOf } from "../../state/runs/run-record.js";
 import { Registry } from "../../state/writes/registry.js";
@@ -200,6 +202,23 @@ describe("the name of a folder", () => {
 
     const { assignments } = planAdoption(world);
     expect(assignments).toEqual([{ project: "shop", kind: "volume", name: "rows" }]);
+  });
+
+  it("may be that of a project which has only a record", async () => {
+    const world = await startWorld();
+    await world.writer.create(["shop"]);
+    expect((await world.up([container("db")])).phase).toBe("done");
+    expect(world.ownership.project("shop").isFolder).toBe(true);
+  });
+
+  it("does not get a volume that only a limited caller's unit mounts", async () => {
+    const world = await startWorld();
+    await world.writer.create(["shop"], undefined, ["shop"]);
+    await world.writer.assign([{ project: "shop", kind: "unit", name: "shop-db" }]);
+    const { unit, content } = container("shop-db", "Volume=rows:/data");
+    const confined = withPins(content, { [CONFINED_PIN]: "required" });
+    await world.put("unit", unit, { content: confined, hash: "0".repeat(40) });
+    expect(planAdoption(world).assignments).toEqual([]);
   });
 
   it("gives a project of that name none of its units or volumes", async () => {

@@ -62,8 +62,8 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
 /**
  * Finds the projects and owners that follow from the files of units, for deployments that did not
  * announce themselves. A unit does not say which of its resources are external, so a project gets only
- * names in its name space that no project with a longer name could have made. A folder has no name
- * space, and gets the volumes that it alone mounts.
+ * names in its name space that no project with a longer name could have made. A folder also gets
+ * each volume that it alone mounts, whatever its name.
  */
 export function planAdoption(source: AdoptionSource): {
   readonly projects: readonly string[];
@@ -88,9 +88,9 @@ export function planAdoption(source: AdoptionSource): {
   for (const { kind, name, users, trusted } of usage.values()) {
     const owner = ownership.ownerOf(kind, name);
     const [only = ""] = users.size === 1 ? users : [];
-    if (folders.has(only)) {
+    if (kind === "volume" && folders.has(only)) {
       const isFree = owner === undefined || isDestroyedFolder(owner);
-      if (kind === "volume" && isFree && known.includes(only)) adopt(only, kind, name);
+      if (isFree && trusted.has(only) && known.includes(only)) adopt(only, kind, name);
     } else if (kind === "unit") {
       if (owner === only || !isProjectName(only) || !inNamespace(only, kind, name)) continue;
       assignments.push({ project: only, kind, name, isNew: owner !== undefined });

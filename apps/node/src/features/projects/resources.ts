@@ -64,6 +64,11 @@ export function inNamespace(project: string, kind: ProjectResourceKind, name: st
   return [...SEPARATORS[kind]].some((separator) => name.startsWith(project + separator));
 }
 
+/** Returns how the names of a project's resources begin. Host names and images have no such rule. */
+export function nameStartOf(project: string, kind: ProjectResourceKind): string | undefined {
+  return kind === "host" || kind === "image" ? undefined : project + SEPARATORS[kind][0];
+}
+
 /** Returns a unit, the containers of its pod, and everything that they name. */
 export function resourcesOf(model: UnitModel): Resource[] {
   const { container, flotilla, pod } = model;

@@ -63,6 +63,11 @@ export class Draft {
     return found;
   }
 
+  /** Returns the first line of any section that matches. */
+  findLine(matches: (line: Line) => boolean): Line | undefined {
+    return this.#lines.find(matches);
+  }
+
   /** Returns the last value of a key, without quotes around it. */
   value(section: string, key: string): string | undefined {
     const last = this.lines(section, key).at(-1);

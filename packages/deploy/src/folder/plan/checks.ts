@@ -44,7 +44,9 @@ export async function refuseTakenNames(
   namesakes: Deployed,
 ): Promise<void> {
   const projects = await api.projects.list();
-  if (projects.some((project) => project.name === name)) {
+  const namesake = projects.find((project) => project.name === name);
+  // A project that has only grants or a credential so far can become the folder's.
+  if (namesake && (namesake.revision !== undefined || namesake.services.length > 0)) {
     throw new DeployError(
       "unit-differs",
       `cannot use ${directory}: a Compose project is also named ${name}`,

@@ -1,6 +1,6 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section. */
 import { basename, resolve } from "node:path";
-import type { Client, UnitDetail } from "@flotilla/client";
+import { type Client, ClientError, type UnitDetail } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
 import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
@@ -34,11 +34,19 @@ export function folderOf(unit: UnitDetail): string | undefined {
   return asDeployed(unit).draft.value(SECTION, "Name");
 }
 
+/** Reads a unit, unless it does not exist, or is outside the project of a limited caller. */
+export function findVisibleUnit(api: Client, name: string): Promise<UnitDetail | undefined> {
+  return api.findUnit(name).catch((error) => {
+    if (!ClientError.is(error) || error.status !== 403) throw error;
+    return undefined;
+  });
+}
+
 /** Reads those of the named units that exist. */
 export async function readUnits(api: Client, names: readonly string[]): Promise<Deployed> {
   const found: DeployedUnit[] = [];
   await concurrently(names, async (name) => {
-    const unit = await api.findUnit(name);
+    const unit = await findVisibleUnit(api, name);
     if (unit !== undefined) found.push(asDeployed(unit));
   });
   found.sort((a, b) => (a.name < b.name ? -1 : 1));

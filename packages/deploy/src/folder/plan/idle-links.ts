@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Client, ClientError, type DesiredState } from "@flotilla/client";
+import type { Client, DesiredState } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import {
   containerNameOf,
@@ -18,7 +18,7 @@ import type { UnitArgument } from "../../unit-files/unit-argument.js";
 import { Draft } from "../compiler/draft.js";
 import { HANDLERS, INSTALLS, linksOf } from "../compiler/links.js";
 import { splitInstance, withInstance } from "../compiler/sources.js";
-import { asDeployed, type DeployedUnit, SECTION } from "./deployed.js";
+import { asDeployed, type DeployedUnit, findVisibleUnit, SECTION } from "./deployed.js";
 
 /** The options of {@link warnOfIdleLinks}. */
 export interface LinkOptions {
@@ -134,16 +134,11 @@ function finder(api: Client, planned: readonly OtherUnit[]): Find {
   );
   return async (name) => {
     if (!known.has(name)) {
-      const unit = await api.findUnit(name).catch(ifForbidden);
+      const unit = await findVisibleUnit(api, name);
       known.set(name, unit && asDeployed(unit));
     }
     return known.get(name);
   };
-}
-
-/** A limited caller may not read the units of others. */
-function ifForbidden(error: unknown): undefined {
-  if (!ClientError.is(error) || error.status !== 403) throw error;
 }
 
 /** Returns the files of a unit that is started singly: its own, and those of a pod's containers. */

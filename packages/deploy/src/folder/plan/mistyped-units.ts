@@ -6,7 +6,7 @@ import type { DeployContext } from "../../context.js";
 import type { Draft } from "../compiler/draft.js";
 import { draftsOf, type Folder } from "../compiler/folder.js";
 import { linksOf } from "../compiler/links.js";
-import type { Deployed } from "./deployed.js";
+import { type Deployed, findVisibleUnit } from "./deployed.js";
 
 const NEEDS = ["Requires", "BindsTo", "Requisite"];
 
@@ -26,7 +26,7 @@ export async function mistypedUnits(
       const unit = serviceNameOf(written);
       const isKnown = defined.includes(unit) || deployed.has(unit) || needs(before?.draft, unit);
       const meant = line && NEEDS.includes(kind) && !isKnown ? similar(unit, others) : undefined;
-      if (meant === undefined || (await api.findUnit(unit))) continue;
+      if (meant === undefined || (await findVisibleUnit(api, unit))) continue;
 
       const isInUse = before !== undefined && before.desired !== "inactive";
       const otherwise = isInUse

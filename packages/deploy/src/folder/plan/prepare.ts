@@ -44,8 +44,10 @@ export interface PreparedFolder {
   readonly pathRows: readonly string[][];
   /** The consequences that only this computer can see, because they concern its files. */
   readonly consequences: readonly Consequence[];
+  /** The user's file of each unit, and of each container of a pod, by the unit's name. */
+  readonly drafts: ReadonlyMap<string, Draft>;
   /** Sends the variables, uploads and volumes that the units need. The project must be reserved. */
-  readonly provide: (signal?: AbortSignal) => Promise<void>;
+  readonly provide: (signal?: AbortSignal, caller?: { isLimited: boolean }) => Promise<void>;
 }
 
 /**
@@ -82,8 +84,10 @@ export async function prepareFolder(
     binds: paths.binds,
     pathRows: paths.rows,
     consequences: paths.consequences,
-    async provide(signal) {
-      await recordVolumes();
+    drafts: new Map(folder.units.flatMap(draftsOf).map((draft) => [draft.name.name, draft])),
+    async provide(signal, caller) {
+      // The cluster itself records the owner of a limited caller's volumes.
+      if (!caller?.isLimited) await recordVolumes();
       await stored.store(files, signal);
       await paths.createVolumes();
     },

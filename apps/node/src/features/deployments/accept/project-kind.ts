@@ -12,21 +12,38 @@ export function isOfFolder({ services: [first] }: Files): boolean {
   return first !== undefined && factsOf(first.definition).folder !== undefined;
 }
 
-/** Throws NodeError if the project is of another kind. A Compose file may take the name of a destroyed folder. */
+/**
+ * Throws NodeError if the project is of another kind. A Compose file may take the name of a destroyed folder,
+ * and a folder that of a project which has never been deployed.
+ */
 export function refuseOtherKind(
   project: string,
   request: Files,
-  { ownership, reader }: Pick<Parts, "ownership" | "reader">,
+  parts: Pick<Parts, "ownership" | "reader" | "view" | "models">,
 ): void {
+  const { ownership, reader } = parts;
   if (request.services.length === 0) return;
   const refusal = (other: string, hint: string): NodeError =>
     new NodeError("project-conflict", `cannot deploy ${project}: ${other} has that name`, { hint });
 
   if (isOfFolder(request)) {
-    if (!ownership.takesFolder(project)) throw refusal("a Compose project", "rename the directory");
+    const isTaken = !ownership.takesFolder(project) && !isUnused(project, parts);
+    if (isTaken) throw refusal("a Compose project", "rename the directory");
   } else if (reader.units(project).some(({ folder }) => folder !== undefined)) {
     throw refusal("a folder of units", "choose another project name with -p");
   }
+}
+
+/** Tells whether a project has only a record, as for its grants or its credential. */
+function isUnused(
+  project: string,
+  { ownership, view, models }: Pick<Parts, "ownership" | "view" | "models">,
+): boolean {
+  const { revision, copy } = ownership.project(project) ?? {};
+  if (revision !== undefined || copy !== undefined) return false;
+  return view.units
+    .entries()
+    .every(([name, { value }]) => models.get(name, value).compose?.project !== project);
 }
 
 /** Throws NodeError if a command that may be meant for a Compose project would stop or remove a folder's units. */
@@ -47,13 +64,17 @@ export function refuseComposeCommand(
   );
 }
 
-/** Makes the project of a destroyed folder an ordinary one, if a Compose file is deployed to it. */
+/** Gives a project the kind of a request that has passed {@link refuseOtherKind}. */
 export async function recordKind(
   project: string,
   request: Files,
   { ownership, writer }: Pick<Parts, "ownership" | "writer">,
 ): Promise<void> {
-  const isComposeFile = request.services.length > 0 && !isOfFolder(request);
-  if (!isComposeFile || !ownership.project(project)?.isFolder) return;
-  await writer.update(project, ({ isFolder: _isFolder, ...record }) => ({ record }));
+  const known = ownership.project(project);
+  if (known === undefined || request.services.length === 0) return;
+  const isFolder = isOfFolder(request);
+  if (isFolder === (known.isFolder ?? false)) return;
+  await writer.update(project, ({ isFolder: _isFolder, ...record }) => ({
+    record: { ...record, ...(isFolder && { isFolder }) },
+  }));
 }

@@ -73,11 +73,13 @@ export class ProjectReader {
   /** Lists a project's units. A limited caller does not get those that have no owner yet. */
   units(project: string, { isLimited = false } = {}): ProjectUnit[] {
     const { view, models, ownership } = this.#options;
-    const seesFolder = !isLimited && ownership.takesFolder(project);
     const names = [...view.units].flatMap(([name, { value }]) => {
       const parsed = models.get(name, value);
-      // A folder's units have no owner, and only an unlimited caller can write one.
-      if (parsed.folder) return parsed.folder === project && seesFolder ? name : [];
+      if (parsed.folder) {
+        // An unlimited caller can give a folder's unit any name, also one that gets no owner.
+        const isOwn = parsed.folder === project && ownership.takesFolder(project);
+        return isOwn && (!isLimited || ownership.ownerOf("unit", name) === project) ? name : [];
+      }
       if (!mayBeUnitOf(project, name, parsed) && !parsed.oneOff) return [];
       const owner = ownership.ownerOf("unit", name);
       return owner === project || (owner === undefined && !isLimited) ? name : [];
@@ -112,7 +114,8 @@ export class ProjectReader {
     return [...view.units].flatMap(([name, { value }]) => {
       const { model, compose, isOneOff } = models.get(name, value);
       const isNamed = names.includes(model?.container?.pod?.unit ?? name) || names.includes(name);
-      if (!isNamed || compose || isOneOff || ownership.ownerOf("unit", name)) return [];
+      if (!isNamed || compose || isOneOff) return [];
+      if ((ownership.ownerOf("unit", name) ?? folder) !== folder) return [];
 
       const membership = {
         folder,

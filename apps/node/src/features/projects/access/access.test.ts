@@ -27,13 +27,20 @@ const OTHER = "a unit outside the project";
 const CONCEALED = `shop-web@1.service, ${OTHER}, ${OTHER} and ${OTHER}`;
 
 /** Serves the routes to a caller that is limited to the project shop. */
-async function limitedClient(router: Router, { hasGate = true, isFolder = false } = {}) {
+async function limitedClient(router: Router, { hasGate = true, folderUnit = "" } = {}) {
   const keys = registryKeys("/flotilla/", FEATURE_KINDS);
   const member = await startStore();
   onTestFinished(() => member.stop());
   const store = member.local;
   for (const [id, project] of Object.entries(OWNERS)) {
     await store.put(keys.of("owner", id), encodeRecord("owner", { project }));
+  }
+  if (folderUnit) {
+    const content = "[Container]\nImage=app\n[X-Folder]\nName=shop\n";
+    await store.put(
+      keys.of("unit", folderUnit),
+      encodeRecord("unit", { content, hash: "0".repeat(40) }),
+    );
   }
   const view = new ClusterView({ store, keys });
   view.start();
@@ -43,7 +50,7 @@ async function limitedClient(router: Router, { hasGate = true, isFolder = false 
   const ownership = new Ownership(parts);
   const confinement = new Confinement({ ...parts, ownership });
   const writer = new ProjectWriter({ ...parts, ownership });
-  if (isFolder) await writer.create(["shop"], undefined, ["shop"]);
+  if (folderUnit) await writer.create(["shop"]);
   if (hasGate) router.limit(projectGate({ ...parts, ownership, confinement, writer }));
   const api = await serve(router, { authenticator: { check: () => CALLER } });
   return createClient({ endpoints: [api.url] });
@@ -57,12 +64,13 @@ it("refuses a limited caller on a router without rules", async () => {
   await expect(client.units()).rejects.toMatchObject({ status: 403 });
 });
 
-it("refuses a limited caller whose project's name belongs to a folder", async () => {
+it("refuses a limited caller whose project is a folder with units of other names", async () => {
   const router = new Router().on("GET /flotilla/v1/units", (call) =>
     sendJson(call.response, 200, []),
   );
-  expect(await (await limitedClient(router)).units()).toEqual([]);
-  const client = await limitedClient(router, { isFolder: true });
+  const open = await limitedClient(router, { folderUnit: "shop-db.service" });
+  expect(await open.units()).toEqual([]);
+  const client = await limitedClient(router, { folderUnit: "db.service" });
   await expect(client.units()).rejects.toMatchObject({ status: 403 });
 });
 

@@ -1,8 +1,10 @@
 import { notedBody } from "../../../api/observed-request.js";
 import { filterResponse } from "../../../api/response-filter.js";
 import { limitedRefusal, type ProjectGate } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
 import type { FeatureContext } from "../../feature.js";
 import type { ProjectWriter } from "../project-writer.js";
+import { inNamespace } from "../resources.js";
 import type { LimitedCall } from "./checks.js";
 import { RULES, type Rule, type UserRoute } from "./rules.js";
 import { Scope, unitNamesIn } from "./scope.js";
@@ -24,8 +26,7 @@ export function projectGate(options: GateOptions): ProjectGate {
     // A CI job may build an image or store a secret before its first `compose up`.
     const isChange = caller.role === "deploy" && /^(PUT|POST)/.test(route);
     if (isChange && !ownership.project(project)) await options.writer.create([project]);
-    // A folder is an admin's, and may have got the name after the credential was issued.
-    if (ownership.project(project)?.isFolder) throw limitedRefusal(caller, "a folder of units");
+    if (ownership.project(project)?.isFolder) refuseFreeNames(project, options);
     const scope = new Scope(project, options);
     await rule.check?.({ ...call, scope, view, models, ownership, confinement });
     // An error may repeat the names that the caller has sent.
@@ -38,4 +39,19 @@ export function projectGate(options: GateOptions): ProjectGate {
       },
     });
   };
+}
+
+/**
+ * Throws NodeError if a folder has a unit that its project cannot own. A limited caller would not see that
+ * unit, and could start a second one on its data.
+ */
+function refuseFreeNames(project: string, { view, models }: GateOptions): void {
+  for (const [name, { value }] of view.units) {
+    if (inNamespace(project, "unit", name) || models.get(name, value).folder !== project) continue;
+    throw new NodeError(
+      "not-allowed",
+      `a limited credential cannot use the folder ${project}: the names of some of its units do not begin with ${project}-`,
+      { hint: "use an unlimited credential, or rename those units and deploy once with one" },
+    );
+  }
 }

@@ -185,6 +185,14 @@ const units: Rule = ({ value, refer }) => {
   return undefined;
 };
 
+/** Like {@link units}, but also allows these targets of the boot, which most Quadlet files name. */
+const unitsOr =
+  (...targets: readonly string[]): Rule =>
+  (line) => {
+    const others = line.value.split(/[ \t]+/).filter((name) => !targets.includes(name));
+    return others.length === 0 ? undefined : units({ ...line, value: others.join(" ") });
+  };
+
 const waitFor: Rule = (line) => units({ ...line, value: line.value.split(/[ \t]/, 1)[0]! });
 
 const uploadCommand: Rule = ({ value }) =>
@@ -217,7 +225,12 @@ const REQUESTS = all(any, "CPU Memory Tasks Spread");
 export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>>>> = {
   Unit: {
     ...all(any, "Description Documentation StartLimitBurst StartLimitIntervalSec"),
-    ...all(units, "After Before BindsTo OnFailure OnSuccess PartOf Requires Wants"),
+    ...all(units, "Before BindsTo OnFailure OnSuccess PartOf Requires"),
+    ...all(unitsOr("network.target", "network-online.target", "local-fs.target"), "After Wants"),
+  },
+  Install: {
+    DefaultInstance: any,
+    ...all(unitsOr("default.target", "multi-user.target", "timers.target"), "RequiredBy WantedBy"),
   },
   Container: {
     ...ATTACHMENT,
@@ -293,6 +306,10 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
     ...all(hook, "PostStart PreStop"),
     DockerApi: only(/^(?:read|control)$/, "the machine's Docker cannot be used"),
     Project: ownName,
+  },
+  "X-Folder": {
+    ...all(any, "Bind File Job Mounted Origin SharedVolume Template Tree"),
+    Name: ownName,
   },
 };
 

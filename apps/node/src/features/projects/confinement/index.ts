@@ -9,7 +9,7 @@ import { unknownUnit } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";
-import { inNamespace, ownedName } from "../resources.js";
+import { inNamespace, nameStartOf, ownedName } from "../resources.js";
 import type { Problem, Reference } from "./allowed-keys.js";
 import { type CheckedFile, checkFile } from "./check-file.js";
 import { whyNotWritable } from "./linked-paths.js";
@@ -285,7 +285,10 @@ export class Confinement {
       ? `give the ${kind} another name`
       : ask(`--${kind} ${ownedName(kind, name)}`);
     const hint = kind === "unit" || mustOwn ? "use a name of the project" : grant;
-    return [`cannot use ${kind} ${name}: ${reason}`, hint];
+    const start = nameStartOf(project, kind);
+    const isRenamed = start !== undefined && !inNamespace(project, kind, name);
+    const rename = `use a name that begins with ${start}${hint === grant ? `, or ${grant}` : ""}`;
+    return [`cannot use ${kind} ${name}: ${reason}`, isRenamed ? rename : hint];
   }
 
   #isGrantedByName(project: string, host: string): boolean {

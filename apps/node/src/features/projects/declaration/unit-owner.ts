@@ -1,6 +1,6 @@
 import type { StateSource } from "../revisions/deployed-state.js";
 
-/** Returns the project that owns a unit, and with it that unit's anonymous volumes. A folder's unit has no record. */
+/** Returns the project that owns a unit, and with it that unit's anonymous volumes. A folder's unit may have no record. */
 export function ownerOfUnit(
   unit: string,
   { view, models, ownership }: StateSource,
