@@ -18,6 +18,7 @@ import { addDoctor } from "./commands/doctor/index.js";
 import { addEvents } from "./commands/events.js";
 import { execCommand } from "./commands/exec.js";
 import { fdForward } from "./commands/fd-forward.js";
+import { addGit } from "./commands/git/index.js";
 import { addImages } from "./commands/images/index.js";
 import { addIngress } from "./commands/ingress/index.js";
 import { addInspection } from "./commands/inspect.js";
@@ -68,6 +69,7 @@ function addCommands(program: Command, context: ContextOf, environment: Environm
   addCompose(program, context, environment);
   addDocker(program, context, environment);
   addMigrate(program, context, environment);
+  addGit(program, context);
   addProjects(program, context);
   addImages(program, context, environment);
   addTrust(program, context, environment);

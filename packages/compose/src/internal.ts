@@ -10,6 +10,7 @@ export { formatKeyPath } from "./convert/report.js";
 export { serviceFacts } from "./convert/service-facts.js";
 export { COMPOSE_TERMS } from "./convert/terms.js";
 export { dependencyOrder } from "./dependency-order.js";
+export { parseVariables } from "./document/env-file.js";
 export { findProjectName } from "./load-project.js";
 export { resolve as localPath } from "./local-path.js";
 export { type DeployedMounts, readDeployedMounts } from "./mounts/deployed-mounts.js";

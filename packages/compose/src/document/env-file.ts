@@ -1,5 +1,6 @@
 import { ComposeError, type SourceLocation } from "../errors.js";
-import type { Session } from "../session.js";
+import type { Warning } from "../model/project.js";
+import { Session } from "../session.js";
 import { interpolateText, type Lookup } from "./interpolate.js";
 import { outsideScalar, type Scalar } from "./node.js";
 
@@ -87,6 +88,19 @@ export function parseEnvFile(
     session.spend("values", 1, at);
     variables.set(name, outsideScalar(value, at));
   }
+}
+
+/** Parses an env file that belongs to no project. Its values can refer only to its earlier lines. */
+export function parseVariables(
+  text: string,
+  file: string,
+): { readonly variables: Record<string, string>; readonly warnings: readonly Warning[] } {
+  const session = new Session();
+  const parsed = new Map<string, Scalar>();
+  const source = { file, text: text.replaceAll(/\r\n?/g, "\n"), lookup: () => undefined };
+  parseEnvFile(source, parsed, session);
+  const variables = Object.fromEntries([...parsed].map(([name, value]) => [name, value.text]));
+  return { variables, warnings: session.warnings };
 }
 
 function unescaped(sequence: string, code: string): string {
