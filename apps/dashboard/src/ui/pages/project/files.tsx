@@ -1,3 +1,4 @@
+import type { GitFollow } from "@flotilla/client";
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, ifNotFound } from "../../api/http.js";
@@ -19,13 +20,19 @@ async function loadFiles(
   return source ? filesOf(source) : null;
 }
 
+interface FilesProps {
+  readonly project: string;
+  /** Present if the project follows a Git repository. */
+  readonly followed: GitFollow | undefined;
+}
+
 /** The files that a project was deployed from. */
-export function ProjectFiles({ project }: { readonly project: string }): VNode {
-  if (hasRole("admin")) return <Files project={project} />;
+export function ProjectFiles(props: FilesProps): VNode {
+  if (hasRole("admin")) return <Files {...props} />;
   return <Empty>Only an admin can see the Compose file, because it may contain secrets.</Empty>;
 }
 
-function Files({ project }: { readonly project: string }): VNode {
+function Files({ project, followed }: FilesProps): VNode {
   const { revision, source } = projects.value.find(({ name }) => name === project) ?? {};
   // The audit trail records each read, so the files are loaded once for each revision.
   const query = useQuery<ProjectFile[] | null>(
@@ -42,10 +49,16 @@ function Files({ project }: { readonly project: string }): VNode {
           </Empty>
         ) : (
           <>
-            <p class="muted">
-              As deployed from <code>{source?.directory}</code>. To change them, edit them there and
-              run <code>flotilla compose up</code>.
-            </p>
+            {followed && followed.state !== "paused" ? (
+              <p class="muted">
+                As deployed. To change them, push a commit to <code>{followed.url}</code>.
+              </p>
+            ) : (
+              <p class="muted">
+                As deployed from <code>{source?.directory}</code>. To change them, edit them there
+                and run <code>flotilla compose up</code>.
+              </p>
+            )}
             {files.map((file) => (
               <FileCard key={file.name} title={file.name} isOpen={file.isCompose}>
                 {file.text === undefined ? <NoText file={file} /> : <TextFile text={file.text} />}

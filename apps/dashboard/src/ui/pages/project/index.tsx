@@ -18,6 +18,7 @@ import { NotFound } from "../not-found.js";
 import { AutoscaleNote } from "../workload/autoscale.js";
 import { CurrentDeployment, Deployments, useDeployments } from "./deployments.js";
 import { ProjectFiles } from "./files.js";
+import { GitCard, useGitFollow } from "./git.js";
 import { ProjectRevisions } from "./revisions.js";
 import { ServiceTable } from "./services.js";
 
@@ -28,7 +29,8 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
   const members = (units.value ?? []).filter(({ compose }) => compose?.project === name);
   const record = projects.value.find((project) => project.name === name);
   const deployments = useDeployments(name);
-  if (members.length === 0 && record === undefined)
+  const git = useGitFollow(name);
+  if (members.length === 0 && record === undefined && !git.data)
     return <NotFound what={`The project ${name}`} />;
   const containers = members.filter(isListed);
   const faulty = containers.filter(({ condition }) => condition.fault !== undefined);
@@ -61,6 +63,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         tabs={{
           Summary: (
             <>
+              {git.data && <GitCard followed={git.data} />}
               <LastUpdateCard project={name} />
               {faulty.slice(0, FAULTS_MAX).map((unit) => (
                 <Fault key={unit.name} unit={unit} />
@@ -74,7 +77,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
           ),
           Logs: <Logs name={name} units={containers} />,
           Shell: <ShellTab units={containers} />,
-          ...(hasFiles && { Files: <ProjectFiles project={name} /> }),
+          ...(hasFiles && { Files: <ProjectFiles project={name} followed={git.data} /> }),
           Deployments: <Deployments project={name} query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
           Events: <EventTable events={events} filter />,
