@@ -3,7 +3,7 @@ import { type Command, Help } from "commander";
 /** The commands of `flotilla --help`, in order. */
 const GROUPS: Readonly<Record<string, string>> = {
   "Everyday commands:":
-    "compose git machine docker dashboard doctor backup alert volume image secret run update context",
+    "compose machine git docker dashboard doctor backup alert volume image secret run update context",
   "Access:": "project token audit trust",
   "Cluster:": "cluster ingress migrate top ssh",
   "Help:": "help version completion",
