@@ -116,11 +116,11 @@ export const AREAS = {
   },
   networks: {
     sources: [
-      features("network names"),
+      features("network names underlay"),
       packages("network discovery"),
       commands("network discovery"),
     ],
-    tests: [harnessTests("network failover/waiting-client ingress/address migrate/subnets")],
+    tests: [harnessTests("network nat failover/waiting-client ingress/address migrate/subnets")],
   },
   images: {
     sources: [

@@ -5,11 +5,13 @@ export { commandRunner } from "./host/commands.js";
 export { ineffectiveDockerRules } from "./host/docker-user.js";
 export { tablesBlockingInput } from "./host/other-firewalls.js";
 export { probePacketSize } from "./host/probe.js";
+export { HostUnderlay, type PeerTraffic } from "./host/underlay.js";
 export { generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
 export {
   DASHBOARD_PORT,
   DNS_OVERFLOW_PORT,
   DNS_PORT,
+  PROBE_PORT,
   STORE_PORT,
   TUNNEL_PORTS,
   UNDERLAY_LINK,
@@ -18,4 +20,15 @@ export {
 } from "./names.js";
 export { mainAddress, outwardEndpoint } from "./plan/interfaces.js";
 export { foreignRoutes } from "./plan/links.js";
+export {
+  allocateUnderlayAddress,
+  chooseRelays,
+  containerPath,
+  isDistantRole,
+  planUnderlay,
+  type UnderlayMachine,
+  type UnderlayPeer,
+  type UnderlayRole,
+  type UnderlayState,
+} from "./plan/underlay-topology.js";
 export { MTU_MIN } from "./state.js";

@@ -21,6 +21,9 @@ export const TUNNEL_PORTS: Readonly<Record<Backend, number>> = { vxlan: 8473, wi
 /** The WireGuard link between machines that NAT separates. It lacks {@link PREFIX}, which firewalls trust. */
 export const UNDERLAY_LINK = "flt-underlay";
 
+/** It fits a line with an MTU of 1,400, also over IPv6. On a narrower one, the packets are fragmented. */
+export const UNDERLAY_MTU = 1_320;
+
 /** The UDP port of {@link UNDERLAY_LINK}. */
 export const UNDERLAY_PORT = 51_874;
 

@@ -17,6 +17,8 @@ export interface Peer {
   readonly wireguardKey?: string | undefined;
   /** The largest packet that reaches it through the tunnel, if that is less than the tunnel's MTU. */
   readonly mtu?: number | undefined;
+  /** Present if the underlay leads to it: `direct`, or with the tunnel `nested` in it. */
+  readonly underlay?: "direct" | "nested" | undefined;
 }
 
 /** Consecutive host ports that lead to consecutive ports of a container. */
@@ -128,6 +130,11 @@ export function localContainers({ subnet, containers }: HostState): Container[] 
   return containers.filter(({ address }) => address.startsWith(prefix));
 }
 
+/** Tells whether the packets of containers arrive on the underlay's link. */
+export function usesUnderlay({ peers }: HostState): boolean {
+  return peers.some(({ underlay }) => underlay === "direct");
+}
+
 /** Returns the network that holds the service addresses. */
 export function serviceRangeOf(state: HostState): string {
   return state.serviceRange ?? serviceRange(state.range);
@@ -192,7 +199,8 @@ export function checkPorts({ host, container, count, protocol }: PublishedPorts)
   check(protocol === "tcp" || protocol === "udp", protocol, "tcp or udp");
 }
 
-function checkPort(port: number): void {
+/** Throws `invalid-argument` unless the number is a port. */
+export function checkPort(port: number): void {
   check(Number.isInteger(port) && port >= 1 && port <= 65_535, port, "a port");
 }
 

@@ -19,12 +19,13 @@ export type SetupCommand = {
       readonly clusterKey?: string;
       readonly restoreFrom?: Omit<RestoreFrom, "environment">;
     }
-  | { readonly type: "join"; readonly token: string }
+  | { readonly type: "join"; readonly token: string; readonly underlay?: string }
 );
 
-/** The arguments of `flotillad check` or `flotillad uninstall`, other than daemon options. */
+/** The arguments of `flotillad check`, `underlay-request` or `uninstall`, other than daemon options. */
 export type HostCommand =
   | { readonly type: "check" }
+  | { readonly type: "underlay-request" }
   | {
       readonly type: "uninstall";
       readonly deleteData: boolean;
@@ -59,7 +60,8 @@ const SETUP_HELP: Readonly<Record<string, string>> = {
 export function parseArguments(argv: readonly string[]): Invocation {
   const [verb, ...rest] = argv;
   if (verb === "init" || verb === "join") return parseSetup(verb, rest);
-  if (verb === "check" || verb === "uninstall") return parseHostCommand(verb, rest);
+  if (verb === "check" || verb === "underlay-request" || verb === "uninstall")
+    return parseHostCommand(verb, rest);
   const command = new Command("flotillad")
     .description("run one machine of a Flotilla cluster: store member, engine, agent and API")
     .usage("[init | join TOKEN | check | uninstall] [options]")
@@ -122,6 +124,10 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
       .argument(
         "<token>",
         "from `flotillad init` or `flotilla machine token`; - reads standard input",
+      )
+      .option(
+        "--underlay <invitation>",
+        "join through a tunnel; `flotilla machine add` gives this",
       );
   } else {
     command
@@ -156,20 +162,28 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
       );
   }
   const flags = parseFlags(command, argv, (name) => SETUP_HELP[name]);
-  const { config, foreground, check, systemRoot, restore, clusterKey } = command.opts<{
+  const { config, foreground, check, systemRoot, restore, clusterKey, underlay } = command.opts<{
     config?: string;
     foreground: boolean;
     check: boolean;
     systemRoot: string;
     restore?: string;
     clusterKey?: string;
+    underlay?: string;
   }>();
   if (clusterKey !== undefined && restore === undefined) {
     command.error("error: option '--cluster-key <file>' requires '--restore <file>'");
   }
   const setup: SetupCommand =
     type === "join"
-      ? { type, foreground, check, systemRoot, token: command.args[0] ?? "" }
+      ? {
+          type,
+          foreground,
+          check,
+          systemRoot,
+          token: command.args[0] ?? "",
+          ...(underlay !== undefined && { underlay }),
+        }
       : {
           type,
           foreground,
@@ -185,7 +199,11 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
 function parseHostCommand(type: HostCommand["type"], argv: readonly string[]): Invocation {
   const command = new Command(`flotillad ${type}`);
   if (type === "check") command.description("test this host's programs, containers and ports");
-  else {
+  else if (type === "underlay-request") {
+    command.description(
+      "print this machine's request for a tunnel; `flotilla machine add` runs this",
+    );
+  } else {
     command
       .description("stop this machine's units, and remove its service, network and programs")
       .option("--delete-data", "also delete the data directory", false)
@@ -200,7 +218,7 @@ function parseHostCommand(type: HostCommand["type"], argv: readonly string[]): I
     force: boolean;
     systemRoot: string;
   }>();
-  const host = type === "check" ? { type } : { type, deleteData, force, systemRoot };
+  const host = type === "uninstall" ? { type, deleteData, force, systemRoot } : { type };
   return { flags, file: undefined, dev: false, printConfig: false, restore: undefined, host };
 }
 

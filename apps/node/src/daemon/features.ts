@@ -29,6 +29,7 @@ import { scalingFeature } from "../features/scaling/index.js";
 import { secretsFeature } from "../features/secrets/index.js";
 import { spreadingFeature } from "../features/spreading/index.js";
 import { standbyFeature } from "../features/standby/index.js";
+import { underlayFeature } from "../features/underlay/index.js";
 import { updatesFeature } from "../features/updates/index.js";
 import { volumesFeature } from "../features/volumes/index.js";
 import type { RecordKind } from "../state/kinds/kind.js";
@@ -44,6 +45,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   volumesFeature,
   standbyFeature,
   networkFeature,
+  underlayFeature,
   namesFeature,
   containerStoreFeature,
   ingressFeature,

@@ -62,6 +62,11 @@ export async function main(
       await (await import("./uninstall/uninstall.js")).uninstall(host, invocation, environment);
       return 0;
     }
+    if (host?.type === "underlay-request") {
+      const { underlayRequest } = await import("./setup/underlay.js");
+      process.stdout.write(`${await underlayRequest(invocation, environment)}\n`);
+      return 0;
+    }
     if (setup === undefined) {
       return await (await import("./check/check.js")).check(invocation, environment);
     }

@@ -38,6 +38,8 @@ export interface NodeOptions {
   readonly clusterIsRunning?: boolean;
   /** Also serves the API on 127.0.0.1, with the same TLS and authorization. */
   readonly apiOnLoopback?: boolean;
+  /** The tunnel to the machines at other sites. It outlasts the node. */
+  readonly underlay?: FeatureContext["underlay"];
 }
 
 /** The parts of the daemon that exist before its features. None of them has read the store yet. */
@@ -155,6 +157,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
     registry,
     peers,
     snapshots: authorizer,
+    underlay: options.underlay,
     machineId,
     log,
   };

@@ -7,6 +7,7 @@ import type { MachineUnits } from "../agent/machine-units.js";
 import type { MachinePresence } from "../agent/presence/machine-presence.js";
 import type { AheadHook } from "../agent/stops/prepare-ahead.js";
 import type { ProxyDrain } from "../agent/traffic/leaving-units.js";
+import type { MachineUnderlay } from "../agent/underlay/machine-underlay.js";
 import type { ApiServer } from "../api/api-server.js";
 import type { SnapshotWatch } from "../api/auth/snapshot-watch.js";
 import type { Checks } from "../api/doctor/checks.js";
@@ -53,6 +54,8 @@ export interface FeatureContext {
   readonly peers: Peers;
   /** Reports the snapshots that clients take of this machine's store member. */
   readonly snapshots: Pick<SnapshotWatch, "observe">;
+  /** Absent unless the machine ran `flotillad init` or `join`. It is up before the store. */
+  readonly underlay?: MachineUnderlay | undefined;
   readonly machineId: string;
   readonly log: Logger;
 }

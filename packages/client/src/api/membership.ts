@@ -23,8 +23,8 @@ export interface MemberInfo {
   readonly joinedAt: number;
   /** The release that it runs. Absent while it is down. */
   readonly version?: string;
-  /** Present if it has joined through the underlay. `exposed`: the others reach it; else it is behind NAT. */
-  readonly distant?: { readonly exposed: boolean };
+  /** Present if it has joined through the underlay. `exposed`: the others reach it at `endpoint`; else it is behind NAT. */
+  readonly distant?: { readonly exposed: boolean; readonly endpoint?: string };
 }
 
 /** The authenticated sender of a request. */

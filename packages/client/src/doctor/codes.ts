@@ -143,6 +143,8 @@ export const FINDING_CODES = {
     "network-input-blocked": "A host's firewall blocks the containers' DNS.",
     "network-docker-rules": "A rule of the chain DOCKER-USER matches only Docker's containers.",
     "network-table-full": "A table of the kernel is full, so it drops packets.",
+    "underlay-failed": "A machine could not set up its tunnel to the other sites.",
+    "underlay-down": "No packet of a machine at another site arrives through the tunnel.",
     "container-dns-failed": "A machine cannot serve DNS to its containers.",
     "container-dns-dropped": "A machine has dropped queries of its containers.",
     "dns-dropped": "A machine's DNS listener has dropped queries.",

@@ -83,7 +83,7 @@ export function foreignChains(chains: readonly ChainInfo[]): ChainInfo[] {
 }
 
 function isForeign({ family, table, name }: ChainInfo): boolean {
-  const seesIpv4 = family === "ip" || (family === "inet" && table !== PREFIX);
+  const seesIpv4 = family === "ip" || (family === "inet" && !table.startsWith(PREFIX));
   return seesIpv4 && /^[\w.-]+ [\w.-]+$/.test(`${table} ${name}`);
 }
 

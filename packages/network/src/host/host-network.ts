@@ -27,6 +27,7 @@ import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
 import { relayPorts } from "./relays.js";
 import { resetSockets } from "./resets.js";
+import { createWireguardLink } from "./wireguard.js";
 
 /** Options of the {@link HostNetwork} constructor. */
 export interface HostNetworkOptions {
@@ -230,11 +231,8 @@ export class HostNetwork {
       throw new NetworkError("invalid-argument", "the WireGuard backend needs a private key");
     }
     const link = TUNNEL_LINKS.wireguard;
-    // wireguard-go forks into the background, and exits when its link is deleted.
-    const userspace = `env -u LOG_LEVEL setsid wireguard-go ${link} >/dev/null`;
-    const create = `ip link add name ${link} type wireguard 2>/dev/null || ${userspace}`;
     const configure = withInput(`wg syncconf ${link} /dev/stdin`, [planWireguard(state, key)]);
-    return hasLink ? configure : [create, ...configure];
+    return hasLink ? configure : [createWireguardLink(link), ...configure];
   }
 }
 

@@ -56,7 +56,8 @@ export async function allowForwarding(run: Run): Promise<void> {
   for (const chain of forward) await addMissing(chain, FORWARD_RULES, "last");
 }
 
-async function addMissing(
+/** Gives a chain the rules that it lacks. */
+export async function addMissing(
   chain: ClosedChain,
   rules: readonly AcceptRule[],
   place: "first" | "last",
@@ -70,15 +71,24 @@ export async function removeForwarding(run: Run): Promise<void> {
   const all = await listChains(run);
   await removeDockerUserJumps(run, all);
   if (all.some(isFirewalld)) await trustInFirewalld(run, "remove");
+  await removeRules(run, all, { input: INPUT_RULES, forward: FORWARD_RULES });
+}
+
+/** Deletes rules that {@link addMissing} has added. */
+export async function removeRules(
+  run: Run,
+  all: readonly ChainInfo[],
+  { input, forward }: Readonly<Record<"input" | "forward", readonly AcceptRule[]>>,
+): Promise<void> {
   const removals = (iptables: string): string[] =>
     [
-      ...INPUT_RULES.map((rule) => `INPUT ${iptablesRule(rule)}`),
-      ...FORWARD_RULES.map((rule) => `FORWARD ${iptablesRule(rule)}`),
+      ...input.map((rule) => `INPUT ${iptablesRule(rule)}`),
+      ...forward.map((rule) => `FORWARD ${iptablesRule(rule)}`),
     ].map((rule) => `${iptables} -D ${rule} 2>/dev/null || :`);
   // A chain may be open by now, as after `ufw disable`.
   const chains = foreignChains(withoutFirewalld(all));
   if (chains.some(isIptablesChain)) await runScript(run, removals(IPTABLES_NFT));
-  const ours = [...INPUT_RULES, ...FORWARD_RULES].map(nftRule);
+  const ours = [...input, ...forward].map(nftRule);
   for (const chain of chains) {
     const { family, table, name } = chain;
     for (const { text, handle } of await nftRules(run, chain)) {
@@ -111,10 +121,12 @@ async function firewalldBlocks(run: Run, chains: readonly ChainInfo[]): Promise<
   );
 }
 
-function isFirewalld({ family, table }: ChainInfo): boolean {
+/** Tells whether a chain is firewalld's. */
+export function isFirewalld({ family, table }: ChainInfo): boolean {
   return family === "inet" && table === "firewalld";
 }
 
-function withoutFirewalld(chains: readonly ChainInfo[]): ChainInfo[] {
+/** Returns the chains that programs other than firewalld own. */
+export function withoutFirewalld(chains: readonly ChainInfo[]): ChainInfo[] {
   return chains.filter((chain) => !isFirewalld(chain));
 }

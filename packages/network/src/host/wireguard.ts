@@ -21,6 +21,12 @@ export function wireguardPublicKey(privateKey: string): string {
   return publicKey.export({ format: "der", type: "spki" }).subarray(-32).toString("base64");
 }
 
+/** Returns the shell line that creates a link. wireguard-go forks, and exits when its link is deleted. */
+export function createWireguardLink(link: string): string {
+  const userspace = `env -u LOG_LEVEL setsid wireguard-go ${link} >/dev/null`;
+  return `ip link add name ${link} type wireguard 2>/dev/null || ${userspace}`;
+}
+
 /** Finds the host's WireGuard implementation. Both need `wg`. The trial link is in a temporary namespace. */
 export async function detectWireguard(
   run: Run = commandRunner(),

@@ -7,6 +7,7 @@ import {
   PROBE_PORT,
   STORE_PORT,
   TUNNEL_PORTS,
+  UNDERLAY_LINK,
   VETH_PREFIX,
   vethName,
 } from "../names.js";
@@ -17,6 +18,7 @@ import {
   localContainers,
   type PublishedPorts,
   serviceRangeOf,
+  usesUnderlay,
 } from "../state.js";
 import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
 import { pauseObjects, TO_PAUSES } from "./pauses.js";
@@ -27,6 +29,8 @@ import { type AllowedTransit, TRANSIT_CHAIN, transitObjects } from "./transit.js
 const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
 const TUNNEL = `"${PREFIX}-*"`;
+
+const UNDERLAY = `"${UNDERLAY_LINK}"`;
 
 /** A container's share of the name server's main socket, which all containers need. */
 const DNS_SHARE = `limit rate over 2000/second burst 200 packets udp dport set ${DNS_OVERFLOW_PORT}`;
@@ -72,6 +76,11 @@ export function planTable(state: HostState, transit?: AllowedTransit): Table {
     ...filterChains(facts),
     ...natChains(facts),
   ]);
+}
+
+/** The underlay stands for the tunnel only for packets between addresses of the range. */
+function ifUnderlay(state: HostState, rule: string): string[] {
+  return usesUnderlay(state) ? [rule] : [];
 }
 
 function machineSets({ backend, peers, protectedEndpoints, protectedPorts }: Facts): Entry[] {
@@ -204,13 +213,16 @@ function publishRule(address: string, ports: PublishedPorts): string {
 }
 
 /** These chains see every packet, so each starts with the rules that accept bulk traffic. */
-function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[] {
+function filterChains(facts: Facts): Entry[] {
+  const { range, subnet, gateway, backend, peers } = facts;
+  const fromUnderlay = `iifname ${UNDERLAY} ip saddr ${range}`;
   const tunnel = `udp dport ${TUNNEL_PORTS.vxlan}`;
   const ifVxlan = (...rules: string[]): string[] =>
     backend === "vxlan" && peers.length > 0 ? rules : [];
   return [
     baseChain("sources", "filter hook prerouting priority raw", [
       `iifname ${ANY_LINK} goto own_sources`,
+      ...ifUnderlay(facts, `${fromUnderlay} ip daddr ${subnet} ip saddr != ${subnet} accept`),
       ...ifVxlan(`${tunnel} ip saddr @vxlan_peers notrack accept`),
       `iif != "lo" ip saddr ${range} drop`,
       `iif != "lo" ip daddr ${range} drop`,
@@ -226,6 +238,7 @@ function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[
     baseChain("input", "filter hook input priority filter - 10", [
       ...ifVxlan(`${tunnel} ip saddr @vxlan_peers accept`),
       `iifname ${ANY_LINK} goto to_host`,
+      ...ifUnderlay(facts, `${fromUnderlay} goto to_host`),
       ...ifVxlan(`${tunnel} ct direction reply accept`, `${tunnel} drop`),
     ]),
     // It runs after NAT and other firewalls, which so know only the usual port.
@@ -239,6 +252,7 @@ function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[
       "ct state invalid drop",
       `iifname ${VETH} goto from_container`,
       `iifname ${TUNNEL} goto from_tunnel`,
+      ...ifUnderlay(facts, `${fromUnderlay} goto from_tunnel`),
       `oifname ${VETH} ct status dnat accept`,
       "drop",
     ]),
@@ -265,6 +279,7 @@ function natChains(facts: Facts): Entry[] {
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
       // A container that publishes this port must not get the dashboard's tokens.
       `ip daddr ${gateway} tcp dport ${DASHBOARD_PORT} accept`,
+      ...ifUnderlay(facts, `iifname ${UNDERLAY} ip saddr ${range} accept`),
       `iifname != ${TUNNEL} ip saddr != @internal ip daddr != 127.0.0.0/8 ${toPublished}`,
     ]),
     baseChain("nat_input", "nat hook input priority 90", [
@@ -290,6 +305,10 @@ function natChains(facts: Facts): Entry[] {
       `oifname ${VETH} ct original ip daddr @uplink_addresses snat ip to ${gateway}`,
       // A host process may have bound an address that other machines do not route to this tunnel.
       `oifname ${TUNNEL} ip saddr != ${subnet} snat ip to ${gateway}`,
+      ...ifUnderlay(
+        facts,
+        `oifname ${UNDERLAY} ip daddr ${range} ip saddr != ${subnet} snat ip to ${gateway}`,
+      ),
     ]),
   ];
 }
@@ -325,18 +344,20 @@ const FROM_TUNNEL_RULES = [
   "accept",
 ];
 
-function toHostRules({ gateway }: Facts): string[] {
+function toHostRules(facts: Facts): string[] {
+  const { gateway } = facts;
+  const link = usesUnderlay(facts) ? `!= ${VETH}` : TUNNEL;
   const tunnels = Object.values(TUNNEL_PORTS).join(", ");
   return [
     `udp dport { ${tunnels} } ct direction original goto refuse`,
     // If two hosts send at once, each takes the other's datagram for a reply. A VPN such as Tailscale
     // would then find this path, and send the tunnel through itself.
-    `iifname ${TUNNEL} ip saddr & 0.0.0.255 == 0.0.0.1 udp dport != ${PROBE_PORT} drop`,
+    `iifname ${link} ip saddr & 0.0.0.255 == 0.0.0.1 udp dport != ${PROBE_PORT} drop`,
     "ct state established,related accept",
-    `iifname ${TUNNEL} tcp dport ${PROBE_PORT} goto refuse`,
-    `iifname ${TUNNEL} udp dport ${PROBE_PORT} goto refuse`,
-    `iifname ${TUNNEL} icmp type echo-request accept`,
-    `iifname ${TUNNEL} drop`,
+    `iifname ${link} tcp dport ${PROBE_PORT} goto refuse`,
+    `iifname ${link} udp dport ${PROBE_PORT} goto refuse`,
+    `iifname ${link} icmp type echo-request accept`,
+    `iifname ${link} drop`,
     `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT} accept`,
     `ip daddr ${gateway} tcp dport ${STORE_PORT} accept`,
     "tcp dport @protected_ports goto refuse",

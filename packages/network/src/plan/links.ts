@@ -7,6 +7,8 @@ import {
   ROUTE_PROTOCOL,
   TUNNEL_LINKS,
   TUNNEL_PORTS,
+  UNDERLAY_LINK,
+  UNDERLAY_MTU,
   VETH_PREFIX,
   vethName,
 } from "../names.js";
@@ -88,9 +90,11 @@ export function findClash(range: string, observed: Observed): NetworkError | und
   });
 }
 
-/** Returns the peers that the backend can reach. */
+/** Returns the peers that need the backend's tunnel, and that it can reach. */
 export function reachablePeers({ peers, backend }: HostState): Peer[] {
-  return peers.filter(({ wireguardKey }) => backend === "vxlan" || wireguardKey !== undefined);
+  return peers
+    .filter(({ underlay }) => underlay !== "direct")
+    .filter(({ wireguardKey }) => backend === "vxlan" || wireguardKey !== undefined);
 }
 
 /**
@@ -104,11 +108,14 @@ export function planLinks(state: HostState, observed: Observed): string[] {
   const virtual = [{ subnet: serviceRangeOf(state), gateway }, ...subnets];
   const gateways = virtual.map((one) => one.gateway);
   const peers = reachablePeers(state);
+  // The underlay has another owner, which may not have created its link yet.
+  const hasUnderlay = observed.links.some(({ name }) => name === UNDERLAY_LINK);
+  const direct = state.peers.filter(({ underlay }) => hasUnderlay && underlay === "direct");
   const bridge = observed.links.find(({ name }) => name === BRIDGE);
   const oldAddresses = bridge?.addresses.filter((address) => !gateways.includes(address)) ?? [];
   const routes = new Set([
     ...virtual.map((one) => one.subnet),
-    ...peers.flatMap(routesTo).map(([to]) => to),
+    ...[...peers, ...direct].flatMap(routesTo).map(([to]) => to),
   ]);
   const unreachable = new Set([range, ...reservedSubnets]);
   const staleRoutes = observed.routes.filter(
@@ -139,6 +146,12 @@ export function planLinks(state: HostState, observed: Observed): string[] {
       (to) => `route replace ${to.subnet} dev ${BRIDGE} src ${to.gateway} proto ${ROUTE_PROTOCOL}`,
     ),
     ...(peers.length === 0 ? [] : planTunnel(state, peers, observed)),
+    ...direct
+      .flatMap(routesTo)
+      .map(
+        ([to, limit]) =>
+          `route replace ${to} dev ${UNDERLAY_LINK} src ${gateway} proto ${ROUTE_PROTOCOL}${limit}`,
+      ),
     ...staleLinks.map(({ name }) => `link delete ${name}`),
   ];
 }
@@ -157,7 +170,7 @@ function planTunnel(state: HostState, peers: readonly Peer[], observed: Observed
   const existing = observed.links.find(({ name }) => name === link);
   const mac = macOf(subnet);
   // Behind NAT, the host does not have the address that its peers know.
-  const isLocal = observed.links.some(({ addresses }) => addresses.includes(endpoint));
+  const owner = observed.links.find(({ addresses }) => addresses.includes(endpoint))?.name;
   // In external mode each route names its peer, so no forwarding database has to be kept in step.
   const type = `vxlan external nolearning dstport ${TUNNEL_PORTS.vxlan}`;
   return [
@@ -166,6 +179,7 @@ function planTunnel(state: HostState, peers: readonly Peer[], observed: Observed
     `link set ${link} mtu ${mtu} up`,
     ...peers.flatMap((peer) => {
       const via = gatewayAddress(peer.subnet);
+      const isLocal = owner === UNDERLAY_LINK ? peer.underlay !== undefined : owner !== undefined;
       const encap = `encap ip id 1 ${isLocal ? `src ${endpoint} ` : ""}dst ${peer.endpoint} csum`;
       return [
         `neighbour replace ${via} lladdr ${macOf(peer.subnet)} dev ${link} nud permanent`,
@@ -182,7 +196,9 @@ function planTunnel(state: HostState, peers: readonly Peer[], observed: Observed
  * host tells running containers to send smaller packets. The peer's gateway keeps the tunnel's MTU, so
  * that probes can find out when the path has recovered.
  */
-function routesTo({ subnet, mtu }: Peer): (readonly [to: string, options: string])[] {
+function routesTo(peer: Peer): (readonly [to: string, options: string])[] {
+  const { subnet, underlay } = peer;
+  const mtu = peer.mtu ?? (underlay === "nested" ? UNDERLAY_MTU - TUNNEL_OVERHEAD : undefined);
   if (mtu === undefined) return [[subnet, ""]];
   return [
     [subnet, ` mtu ${mtu}`],

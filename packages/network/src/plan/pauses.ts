@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
-import { PREFIX } from "../names.js";
-import type { HostState, Pause, PublishedPorts } from "../state.js";
+import { PREFIX, UNDERLAY_LINK } from "../names.js";
+import { type HostState, type Pause, type PublishedPorts, usesUnderlay } from "../state.js";
 import { chain, dynamicSet, type Entry } from "./objects.js";
 
 /**
@@ -17,8 +17,15 @@ const DEADLINES_MAX = 65_536;
 const REPEAT_MS_MAX = 130_000;
 
 /** Returns the objects that drop the SYN packets to paused addresses and ports. A client repeats its SYN. */
-export function pauseObjects({ pauses = [] }: HostState): Entry[] {
-  const objects = [chain("pauses", pauses.flatMap(pauseRules))];
+export function pauseObjects(state: HostState): Entry[] {
+  const { pauses = [] } = state;
+  const tunnels = [`${PREFIX}-*`, ...(usesUnderlay(state) ? [UNDERLAY_LINK] : [])];
+  const objects = [
+    chain(
+      "pauses",
+      pauses.flatMap((pause) => pauseRules(pause, tunnels)),
+    ),
+  ];
   const waits = new Set(pauses.flatMap(({ waitMs }) => waitMs ?? []));
   if (waits.size === 0) return objects;
   return [
@@ -46,11 +53,16 @@ function deadlineChainName(waitMs: number): string {
   return `pause_${Math.ceil(waitMs / 1000)}s`;
 }
 
-function pauseRules({ addresses, ports, containers = [], untilMs, waitMs }: Pause): string[] {
+function pauseRules(
+  { addresses, ports, containers = [], untilMs, waitMs }: Pause,
+  tunnels: readonly string[],
+): string[] {
   const verdict = waitMs === undefined ? "drop" : `jump ${deadlineChainName(waitMs)}`;
   const targets = ports.filter(({ protocol }) => protocol === "tcp").map(portMatch);
   if (addresses.length > 0) targets.push(`ip daddr { ${[...new Set(addresses)].join(", ")} }`);
-  for (const address of containers) targets.push(`iifname "${PREFIX}-*" ip daddr ${address}`);
+  for (const address of containers) {
+    targets.push(...tunnels.map((link) => `iifname "${link}" ip daddr ${address}`));
+  }
   // The kernel compares the time, so a pause ends even if no program removes its rules.
   return [...new Set(targets)].map(
     (target) => `${target} meta time < ${Math.ceil(untilMs / 1000)} ${verdict}`,

@@ -1,5 +1,6 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
+import { MachineUnderlay } from "../../agent/underlay/machine-underlay.js";
 import { openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
@@ -25,6 +26,7 @@ const JOIN_RETRY_MS = 1_000;
 export class EnrolledNode implements FlotillaNode {
   readonly failed: Promise<never>;
   readonly #options: EnrolledOptions;
+  readonly #underlay: MachineUnderlay;
   readonly #running: Promise<void>;
   /** The node that is up. There is none during a change of role. */
   #node: RunningNode | undefined;
@@ -34,6 +36,9 @@ export class EnrolledNode implements FlotillaNode {
 
   private constructor(options: EnrolledOptions) {
     this.#options = options;
+    this.#underlay = new MachineUnderlay(options.read()["data-dir"], ({ message, hint }) =>
+      options.log.error({ hint }, message),
+    );
     this.#running = this.#run();
     this.failed = this.#running.then(() => new Promise<never>(() => undefined));
     this.failed.catch(() => undefined);
@@ -77,11 +82,13 @@ export class EnrolledNode implements FlotillaNode {
   async drain(): Promise<void> {
     await this.#running.catch(() => undefined);
     await this.#node?.drain();
+    await this.#underlay[Symbol.asyncDispose]();
   }
 
   async handOver(): Promise<void> {
     await this.#running.catch(() => undefined);
     await this.#node?.handOver();
+    await this.#underlay[Symbol.asyncDispose]();
   }
 
   async #run(): Promise<void> {
@@ -108,6 +115,9 @@ export class EnrolledNode implements FlotillaNode {
         await new KeyFiles(clusterKeyPath(read()["data-dir"])).deleteAll();
         enrollment.storeAccess.deleteCredentials();
         if (node === undefined) await this.#removeEarlierUnits();
+        await this.#underlay.remove().catch((cause: unknown) => {
+          log.warn({ reason: messageOf(cause) }, "cannot remove the tunnel between the sites");
+        });
       }
       throw error;
     }
@@ -127,7 +137,8 @@ export class EnrolledNode implements FlotillaNode {
   /** Starts a node and returns why it has to restart, or undefined when the daemon stops. */
   async #runOnce(storeIsStale: boolean): Promise<RestartReason | undefined> {
     const { log, enrollment } = this.#options;
-    const { config, machineId } = await prepareStart(this.#options, { storeIsStale });
+    const underlay = this.#underlay;
+    const { config, machineId } = await prepareStart(this.#options, { storeIsStale, underlay });
     const monitor = new MembershipMonitor(this.#options, config, machineId);
     const over = new AbortController();
     const signal = AbortSignal.any([this.#options.signal, over.signal]);
@@ -136,7 +147,7 @@ export class EnrolledNode implements FlotillaNode {
     try {
       const clusterIsRunning = this.#first !== undefined || Boolean(enrollment.state.joiningStore);
       const options = { config, log, signal, clusterIsRunning, apiOnLoopback: hasMoved(config) };
-      const node = (await createNode(options)) as RunningNode;
+      const node = (await createNode({ ...options, underlay })) as RunningNode;
       this.#node = node;
       this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
       monitor.node = node;

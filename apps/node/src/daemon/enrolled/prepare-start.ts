@@ -4,6 +4,7 @@ import { messageOf, sleep } from "@flotilla/internal";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import type { Logger } from "pino";
+import type { MachineUnderlay } from "../../agent/underlay/machine-underlay.js";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
@@ -39,13 +40,20 @@ export interface EnrolledOptions {
  */
 export async function prepareStart(
   options: EnrolledOptions,
-  { storeIsStale }: { readonly storeIsStale: boolean },
+  {
+    storeIsStale,
+    underlay,
+  }: { readonly storeIsStale: boolean; readonly underlay: MachineUnderlay },
 ): Promise<{ readonly config: Config; readonly machineId: string }> {
   const { read, log, signal } = options;
   const config = read();
   using directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
   await followAddress(config, log);
-  await checkOwnAddress(options.enrollment, read());
+  await underlay.sync();
+  await checkOwnAddress(options.enrollment, read()).catch((error: unknown) => {
+    // A distant machine has its address only on the underlay.
+    throw underlay.failure && underlay.files.readState()?.claimsAddress ? underlay.failure : error;
+  });
   if (storeIsStale) discardStore(directory.store);
   for (let attempt = 0; ; attempt++) {
     try {

@@ -3,6 +3,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, createClient } from "@flotilla/client";
 import { messageOf, shellWord } from "@flotilla/internal";
+import type { UnderlayState } from "@flotilla/network/internal";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
@@ -34,6 +35,7 @@ import { refuseNewRestore, restoreDigest } from "./restore-request.js";
 import { runLauncher } from "./run-launcher.js";
 import { readSavedSetup, type SavedSetup, writeSavedSetup } from "./saved-setup.js";
 import { Service } from "./service.js";
+import { readInvitation, withUnderlay } from "./underlay.js";
 
 const HEALTHY_MS = 120_000;
 const POLL_MS = 250;
@@ -54,6 +56,8 @@ export interface ForegroundDaemon {
 interface Run {
   readonly command: SetupCommand;
   readonly token: JoinToken | undefined;
+  /** The underlay of `--underlay`. */
+  readonly invited: UnderlayState | undefined;
   readonly given: GivenOptions;
   readonly environment: Environment;
   readonly dataDirectory: string;
@@ -71,10 +75,13 @@ export async function setUp(
 ): Promise<ForegroundDaemon | undefined> {
   const token = command.type === "join" ? readToken(command.token) : undefined;
   const path = environment["PATH"] ?? "";
-  const given = await checkHost(command, givenOptions(invocation, environment), path);
+  const asked = givenOptions(invocation, environment);
+  const invitation = command.type === "join" ? command.underlay : undefined;
+  const invited = invitation === undefined ? undefined : readInvitation(invitation, asked);
+  const given = await checkHost(command, asked, path);
   const dataDirectory = resolve(given.load()["data-dir"]);
   const enrollment = new Enrollment(dataDirectory);
-  const run: Run = { command, token, given, environment, dataDirectory, enrollment };
+  const run: Run = { command, token, invited, given, environment, dataDirectory, enrollment };
   const daemon = await setUpAndStart(run, path);
 
   // In the foreground, the exit status is the daemon's.
@@ -89,7 +96,9 @@ async function setUpAndStart(run: Run, path: string): Promise<ForegroundDaemon |
 
   const directory = openUnlessRunning(dataDirectory);
   if (directory === undefined) {
-    const config = await updateRunning(run);
+    const config = await (run.invited
+      ? withUnderlay(run, () => updateRunning(run))
+      : updateRunning(run));
     await waitUntilHealthy(client, "check the daemon's log");
     await checkCluster(run, config);
     await checkNetwork(run, client);
@@ -99,8 +108,11 @@ async function setUpAndStart(run: Run, path: string): Promise<ForegroundDaemon |
   }
   let summary: string;
   try {
-    const config = await prepareStopped(run, directory);
-    await checkCluster(run, config);
+    const config = await withUnderlay(run, async () => {
+      const prepared = await prepareStopped(run, directory);
+      await checkCluster(run, prepared);
+      return prepared;
+    });
     const { authority } = enrollment;
     summary = await finish(run, config, authority && offlineIssuer(config, enrollment, authority));
   } finally {

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { shellWord } from "@flotilla/internal";
+import { MachineUnderlay } from "../../agent/underlay/machine-underlay.js";
 import { openDataDirectory } from "../../config/data-directory.js";
 import { loadConfig } from "../../config/load-config.js";
 import { NodeError } from "../../errors.js";
@@ -89,6 +90,7 @@ async function removeMachine(
   if (existsSync(join(path, "network")) && (await releaseHost(id))) {
     say("Removed the container network and its firewall rules.");
   }
+  if (await new MachineUnderlay(path).takeDown()) say("Removed the tunnel to the other sites.");
   // A writable upload may hold what a container has written.
   await rmdir(UPLOADS_DIRECTORY).catch(
     () => existsSync(UPLOADS_DIRECTORY) && say(`Kept the uploaded files in ${UPLOADS_DIRECTORY}.`),

@@ -80,7 +80,7 @@ export function networkRevision(
 ): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress", "networkAddress");
   const pools = view.versionOf("networkPool", "keptIdentity", "trial");
-  const reports = view.versionOf("networkPeer", "attachment", "member");
+  const reports = view.versionOf("networkPeer", "attachment", "member", "underlayLink");
   return `${leases + pools + reports + view.machinesVersion} ${versionOfSwitches(view)}`;
 }
 

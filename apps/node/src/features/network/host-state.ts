@@ -1,6 +1,7 @@
 import { isIPv4 } from "node:net";
 import type { Container, HostState, Pause, Peer, Subnet } from "@flotilla/network";
 import { contains, overlaps, serviceRange } from "@flotilla/network/internal";
+import { containerPathBetween } from "../../state/membership/distant.js";
 import { isTrial } from "../../state/membership/trial.js";
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
@@ -50,7 +51,9 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     const leased = view.records.subnet.get(id)?.value.subnet;
     if (id === machineId || leased === undefined || !overlaps(range, leased)) continue;
     const { endpoint, wireguardKey } = value;
-    peers.push({ subnet: leased, endpoint, wireguardKey, mtu: local.pathMtus?.get(leased) });
+    const underlay = containerPathBetween(view, machineId, id);
+    const mtu = local.pathMtus?.get(leased);
+    peers.push({ subnet: leased, endpoint, wireguardKey, mtu, ...(underlay && { underlay }) });
   }
   const knownAs = new Map<string, Record<string, string>>();
   for (const attachment of attachments) {

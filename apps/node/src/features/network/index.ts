@@ -46,6 +46,7 @@ export type { MachineNetwork } from "./machine-network.js";
 export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
+export { usedNetworks } from "./subnets/known-subnets.js";
 export { namedNetworks } from "./subnets/routes.js";
 export { derivedNames, isUnitAddressKey, unitAddresses } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";

@@ -96,7 +96,14 @@ export function checkAddresses(
 }
 
 /** Throws `membership-conflict` if a machine cannot become a manager. */
-export function checkPromotion(members: Members, { name, peerUrl, clientUrl }: MemberRecord): void {
+export function checkPromotion(members: Members, candidate: MemberRecord): void {
+  const { name, peerUrl, clientUrl, distant } = candidate;
+  if (distant !== undefined) {
+    throw conflict(
+      `cannot make ${name} a manager: it is connected through a tunnel`,
+      "keep it a worker; managers must reach each other directly",
+    );
+  }
   const managers = managersOf(members).map(([, record]) => record);
   if (managers.length >= MANAGERS_MAX) {
     throw conflict(

@@ -44,6 +44,7 @@ import {
   roleForToken,
   uniqueName,
 } from "../controller/admission.js";
+import { checkDistantMove, distanceOf } from "../controller/distant.js";
 import { storeRoleOf } from "../controller/seats.js";
 import { listSeats, type MembershipContext } from "./context.js";
 
@@ -104,15 +105,20 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
     checkTokenUnused(members, poolMachine);
     checkMachineId(members, id);
     checkAddresses(members, id, addresses, isSourceOf(request));
+    // Another manager may have just written the invitation.
+    await context.view.reachesStore(signal);
+    const distant = distanceOf(context.view, { id, addresses, source: sourceOf(request) });
     const now = Date.now();
     const seats = await listSeats(context, members, { signal });
     const record: MemberRecord = {
       name: uniqueName(members, poolMachine ?? body.name, body.mayRename && !poolMachine),
-      role: roleForToken(granted, { members, seats, now }),
+      role:
+        distant && granted === "auto" ? "worker" : roleForToken(granted, { members, seats, now }),
       keyFingerprint: fingerprint,
       ...addresses,
       joinedAt: now,
       ...(poolMachine !== undefined && { poolMachine }),
+      ...(distant && { distant }),
     };
     if (record.role === "manager") checkPromotion(members, record);
     const joiner = { id, name: record.name, role: record.role, tunnel: body.tunnel };
@@ -187,6 +193,7 @@ async function checkIn(
       }
       if (known.removed) throw machineRemoved(known);
       if (isSameAddresses(known, addresses)) return known;
+      checkDistantMove(known, addresses);
       checkMove(context, claim.name, known, addresses);
       checkAddresses(all, claim.name, addresses, isSourceOf(request));
       const moved = { id: claim.name, peerUrl: addresses.peerUrl };
@@ -261,8 +268,12 @@ export function certificateOf({ socket }: IncomingMessage): X509Certificate {
   throw new NodeError("unauthenticated", "a check-in requires the machine's certificate");
 }
 
-function isSourceOf({ socket }: IncomingMessage): (host: string) => boolean {
-  const source = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+function sourceOf({ socket }: IncomingMessage): string {
+  return (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+}
+
+function isSourceOf(request: IncomingMessage): (host: string) => boolean {
+  const source = sourceOf(request);
   return (host) => host === source || isLoopback(source);
 }
 

@@ -137,7 +137,10 @@ function infoOf(
   const isDown = live === undefined || (isSettled && live.handedOver);
   const state = record.removed ? "removed" : isDown ? "down" : running;
   const version = isDown ? undefined : live?.version;
-  const distant = record.distant && { distant: { exposed: record.distant.exposed } };
+  const endpoint = view.records.underlayLink.get(id)?.value.endpoint;
+  const distant = record.distant && {
+    distant: { exposed: record.distant.exposed, ...(endpoint && { endpoint }) },
+  };
   return {
     id,
     name,

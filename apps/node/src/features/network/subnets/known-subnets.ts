@@ -1,6 +1,7 @@
 import { splitPins } from "@flotilla/client/internal";
 import { parsePool } from "@flotilla/units/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { networkSettings } from "../settings.js";
 import { mayHavePools, poolPin } from "./pins.js";
 
 type View = Pick<ClusterView, "records" | "units" | "versionOf">;
@@ -28,6 +29,16 @@ export class KnownSubnets {
     this.#subnets = [...new Set(subnets)].sort();
     return this.#subnets;
   }
+}
+
+/** Lists the networks that the containers use, and those that any machine has a route to. */
+export function usedNetworks(view: View): string[] {
+  const routes = [...view.records.networkPeer.values()].flatMap(({ value }) => [
+    ...value.routes,
+    ...(value.policyRoutes ?? []),
+  ]);
+  const range = networkSettings(view)?.range;
+  return [...routes, ...new KnownSubnets(view).list(), ...(range === undefined ? [] : [range])];
 }
 
 function pinnedPools(content: string): string[] {

@@ -5,8 +5,8 @@ export const PARENT_CAPABILITY = "parent.";
 
 const PARENTS_MAX = 32;
 
-/** Interfaces that belong to containers. They come and go, and are nobody's parent. */
-const OF_CONTAINERS = /^(?:lo$|flotilla|veth|docker\d|br-[\da-f]{12}$)/;
+/** Interfaces of containers and tunnels. They come and go, and are nobody's parent. */
+const OF_CONTAINERS = /^(?:lo$|flotilla|flt-underlay$|veth|docker\d|br-[\da-f]{12}$)/;
 
 /** Returns `eth0` for `eth0` and for its VLAN `eth0.50`, which is created on demand. */
 export function trunkOf(parent: string): string {

@@ -44,6 +44,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/machines": OPEN,
   "GET /flotilla/v1/machines/down": OPEN,
   "GET /flotilla/v1/members": "refused",
+  "GET /flotilla/v1/underlay/paths": "refused",
   "GET /flotilla/v1/reports": { show: show.reports },
   "GET /flotilla/v1/doctor": { show: show.diagnosis },
   "GET /flotilla/v1/events": { show: show.event },

@@ -1,0 +1,42 @@
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { membershipFeature } from "../membership/index.js";
+import { networkFeature } from "../network/index.js";
+import { UnderlayController } from "./controller.js";
+import { underlayFindings } from "./findings.js";
+import { UnderlayFollower } from "./follower.js";
+import { memberPaths, underlayRoutes } from "./routes.js";
+
+export { closedPort } from "./findings.js";
+export { INVITATION, REQUEST } from "./messages.js";
+export { withListeners } from "./state.js";
+
+/** Connects the machines that NAT separates. `agent/underlay` applies the result, also without a store. */
+export const underlayFeature: FeatureDefinition = {
+  name: "underlay",
+  needs: { membership: membershipFeature, network: networkFeature },
+  capabilityUsers: {
+    underlay: ({ records }) =>
+      [...records.member.values()].flatMap(({ value }) =>
+        value.distant && !value.removed ? `the tunnel to machine ${value.name}` : [],
+      ),
+  },
+  open: openUnderlay,
+};
+
+async function openUnderlay(context: FeatureContext): Promise<Feature> {
+  const { underlay, view, config } = context;
+  let follower: UnderlayFollower | undefined;
+  return {
+    capabilities: underlay ? ["underlay"] : [],
+    checks: {
+      machine: () =>
+        underlay ? underlayFindings(underlay, memberPaths(view, underlay), config.name) : [],
+    },
+    start({ router, engine }) {
+      underlayRoutes(router, context);
+      engine?.addController("underlay", new UnderlayController(context));
+      follower = underlay && new UnderlayFollower(context, underlay);
+    },
+    close: async () => await follower?.[Symbol.asyncDispose](),
+  };
+}
