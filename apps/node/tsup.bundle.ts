@@ -88,3 +88,11 @@ export const bundle: Options = {
     options.supported = { "dynamic-import": false };
   },
 };
+
+/** dist/git-deploy.cjs has all of its libraries, because its sandbox has no other file of the installation. */
+export const gitProgram: Options = {
+  ...bundle,
+  entry: { "git-deploy": "src/features/git/program/main.ts" },
+  footer: {},
+  esbuildPlugins: [],
+};

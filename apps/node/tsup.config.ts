@@ -1,6 +1,6 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
-import { bundle } from "./tsup.bundle.js";
+import { bundle, gitProgram } from "./tsup.bundle.js";
 
 const modules = esm({
   index: "src/index.ts",
@@ -17,4 +17,4 @@ const modules = esm({
   "etcd/main": "src/etcd/main.ts",
 });
 
-export default defineConfig([{ ...modules, clean: ["!**/*.d.ts", "!bundle.cjs"] }, bundle]);
+export default defineConfig([{ ...modules, clean: ["!**/*.d.ts", "!*.cjs"] }, bundle, gitProgram]);

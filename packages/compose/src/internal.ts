@@ -3,6 +3,7 @@
  * change in any release, so its users depend on one exact version.
  */
 
+export { FILE_NAMES as COMPOSE_FILE_NAMES } from "./assemble/discover.js";
 export { type BindMount, bindMountsOf } from "./convert/driver-options.js";
 export { hostPathsOf } from "./convert/host-paths.js";
 export { bindVolumePrefix, storedFilePrefix } from "./convert/names.js";

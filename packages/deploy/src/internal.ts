@@ -5,10 +5,14 @@
  * @module
  */
 export type { DeployContext, Warn } from "./context.js";
+export { nameInVolume } from "./data/copied-paths.js";
 export { isInEffect } from "./data/groups.js";
 export { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
 export { ProjectData } from "./data/index.js";
+export { listLocalFiles, mayBeSame } from "./data/local-listing.js";
+export { listVolumeFiles } from "./data/volume-files.js";
 export { contentOf } from "./folder/compiler/folder.js";
+export { unitFilesIn } from "./folder/compiler/listing.js";
 export { loadFolder } from "./folder/compiler/load-folder.js";
 export { type PreparedFolder, prepareFolder } from "./folder/plan/prepare.js";
 export { fetchImages } from "./images/fetch-images.js";

@@ -36,6 +36,8 @@ export const CAPABILITIES = {
   "forced-reverts": "nothing",
   /** Has cgroup v2, whose freezer pauses containers. */
   freezer: "nothing",
+  /** As the leader, polls and deploys the repositories that projects follow. */
+  git: "records",
   /** Can run Caddy. */
   ingress: "units",
   /** As a manager, keeps the settings that a request does not name. */

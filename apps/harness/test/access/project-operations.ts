@@ -97,6 +97,14 @@ const project =
 const named =
   (suffix: string, more: ProjectRequest = {}): Entry =>
   (p) => ({ name: p + suffix, ...more });
+/** A request about a project that follows a repository on a closed port. */
+const following =
+  (more: ProjectRequest = {}): Entry =>
+  (name) => ({
+    name,
+    before: (admin) => admin.git.follow(name, { url: "https://127.0.0.1:1/none.git" }),
+    ...more,
+  });
 const NO_CHANGE = { request: { action: "start", services: [] } } as const;
 /** A request about a deployment that has ended. */
 const deployment =
@@ -129,6 +137,17 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /machines/down": listing(),
   "GET /build-settings": listing(),
   "GET /auto-update": listing(),
+  "PUT /git/:name": following({ body: { intervalMs: 3_600_000 } }),
+  "GET /git": listing(),
+  "GET /git/:name": following(),
+  "POST /git/:name/check": following(),
+  "POST /git/:name/accept": following({
+    body: { commit: "0000000", accept: [] },
+    fails: "project-conflict",
+  }),
+  "POST /git/:name/pause": following(),
+  "POST /git/:name/resume": following(),
+  "DELETE /git/:name": following(),
   "GET /reports": listing("$P-web.service"),
   "GET /history": listing(),
   "GET /backup-status": listing(),

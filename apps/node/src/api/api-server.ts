@@ -7,13 +7,14 @@ import {
 } from "node:https";
 import { Server as NetServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Role } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { type Address, formatAddress, listen } from "../address.js";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError } from "../errors.js";
-import type { Authenticator } from "./auth/authenticator.js";
-import { LOCAL_CALLER } from "./auth/caller.js";
+import { type Authenticator, checkOwnCaller } from "./auth/authenticator.js";
+import { type Caller, LOCAL_CALLER } from "./auth/caller.js";
 import { bearerToken } from "./auth/tokens.js";
 import { BrowserShells, ShellAwareRequest } from "./browser-shells.js";
 import { limitConnections } from "./connection-limit.js";
@@ -69,6 +70,7 @@ export class ApiServer implements AsyncDisposable {
   readonly #changes = new Set<ServerResponse>();
   readonly #shells: BrowserShells;
   readonly #createListener: (tls: ApiTls | undefined) => TcpServer;
+  readonly #handle: (request: IncomingMessage, response: ServerResponse, allow: Allow) => void;
   #publicOrigin: () => string | undefined = () => undefined;
   #recheck: NodeJS.Timeout | undefined;
   #tls: ApiTls | undefined;
@@ -129,6 +131,7 @@ export class ApiServer implements AsyncDisposable {
     const local = createServer(TIMES, (request, response) => {
       void handle(request, response, () => LOCAL_CALLER);
     });
+    this.#handle = handle;
     this.#shells = new BrowserShells(createServer(TIMES, overTcp));
     this.#tls = tls;
     const loopback = options.alsoOnLoopback ? [this.#createListener(tls)] : [];
@@ -170,6 +173,13 @@ export class ApiServer implements AsyncDisposable {
   /** Returns a further server without TLS, with the authorization of the TCP address. The caller binds and closes it. */
   createPlainListener(): NetServer {
     return this.#createListener(undefined);
+  }
+
+  /** Returns a further server on which every request is this user's. The caller binds it to a private socket, and closes it. */
+  createListenerFor(user: Caller & { readonly role: Role }): Server {
+    return createServer(TIMES, (request, response) => {
+      this.#handle(request, response, (needed) => checkOwnCaller(user, needed));
+    });
   }
 
   /** Takes the pages of one more origin for this server's own. A proxy in front of it may change `Host`. */

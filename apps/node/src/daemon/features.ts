@@ -11,6 +11,7 @@ import { deploymentsFeature } from "../features/deployments/index.js";
 import { devicesFeature } from "../features/devices/index.js";
 import { dockerApiFeature } from "../features/docker-api/index.js";
 import type { CapabilityUsers, FeatureDefinition } from "../features/feature.js";
+import { gitFeature } from "../features/git/index.js";
 import { historyFeature } from "../features/history/index.js";
 import { imagesFeature } from "../features/images/index.js";
 import { ingressFeature } from "../features/ingress/index.js";
@@ -64,6 +65,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   backupsFeature,
   deploymentsFeature,
   autoUpdatesFeature,
+  gitFeature,
   historyFeature,
   dockerApiFeature,
   dashboardFeature,

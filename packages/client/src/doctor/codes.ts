@@ -85,6 +85,12 @@ export const FINDING_CODES = {
     "auto-update-blocked": "An automatic update changed nothing, and will be tried again.",
     "auto-update-failed": "An automatic update has failed.",
   },
+  Git: {
+    "git-unreachable": "A followed branch cannot be read, or its server has been down for 10 min.",
+    "git-commit-waiting": "The newest commit has consequences that must be accepted.",
+    "git-commit-failed": "The newest commit has failed, and is not tried again.",
+    "git-paused": "A manual change or a restore has paused following.",
+  },
   "The store": {
     "store-no-leader": "The store has no leader.",
     "store-no-quorum": "A manager cannot reach a majority of the store's members.",

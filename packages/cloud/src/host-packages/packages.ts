@@ -102,6 +102,14 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     isOptional: true,
     download: "https://restic.net",
   },
+  { program: "git", ...same("git"), purpose: "projects that follow Git", isOptional: true },
+  {
+    program: "ssh",
+    apt: ["openssh-client"],
+    dnf: ["openssh-clients"],
+    purpose: "Git repositories over SSH",
+    isOptional: true,
+  },
   {
     program: "wireguard-go",
     apt: ["wireguard-go"],

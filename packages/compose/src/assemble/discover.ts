@@ -9,7 +9,13 @@ import type { LoadOptions } from "../options.js";
 import { localOnly } from "../schema/shape.js";
 import type { Session } from "../session.js";
 
-const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+/** The names of a Compose file, in the order of the search. */
+export const FILE_NAMES: readonly string[] = [
+  "compose.yaml",
+  "compose.yml",
+  "docker-compose.yml",
+  "docker-compose.yaml",
+];
 const OVERRIDE_NAMES = [
   "compose.override.yml",
   "compose.override.yaml",

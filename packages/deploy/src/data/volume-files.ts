@@ -17,7 +17,7 @@ export interface VolumeFiles {
 
 /** Lists the files of a volume that may be in use, until `isEnough` returns true for one. */
 export async function listVolumeFiles(
-  context: DeployContext,
+  context: Pick<DeployContext, "api" | "signal">,
   volume: string,
   isEnough: (name: string, file: ListedFile) => boolean | Promise<boolean>,
 ): Promise<VolumeFiles> {

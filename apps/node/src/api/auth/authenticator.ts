@@ -62,14 +62,7 @@ export class Authenticator {
         hint: managerHint(this.#view),
       });
     }
-    const caller = this.#userOf(request);
-    if (USER_ROLES.indexOf(caller.role) >= USER_ROLES.indexOf(needed)) return caller;
-    const limit = caller.project && needed !== "admin" ? ` --project ${caller.project}` : "";
-    throw new NodeError("not-allowed", `${caller.name} has the role ${caller.role}`, {
-      hint:
-        `this request requires the role ${needed}; create a token with flotilla token create ` +
-        `--role ${needed}${limit}`,
-    });
+    return requireRole(this.#userOf(request), needed);
   }
 
   #machineOf(request: IncomingMessage): Caller {
@@ -159,6 +152,22 @@ export class Authenticator {
     this.#verified.set(socket, bundle);
     return true;
   }
+}
+
+/** Authorizes the request of a user who needs no authentication, because the listener is that user's own. */
+export function checkOwnCaller(user: Caller & { readonly role: Role }, needed: Access): Caller {
+  if (needed === "peer" || needed === "machine") refuseOutsider();
+  return needed === "none" ? ANONYMOUS : requireRole(user, needed);
+}
+
+function requireRole(caller: Caller & { readonly role: Role }, needed: Role): Caller {
+  if (USER_ROLES.indexOf(caller.role) >= USER_ROLES.indexOf(needed)) return caller;
+  const limit = caller.project && needed !== "admin" ? ` --project ${caller.project}` : "";
+  throw new NodeError("not-allowed", `${caller.name} has the role ${caller.role}`, {
+    hint:
+      `this request requires the role ${needed}; create a token with flotilla token create ` +
+      `--role ${needed}${limit}`,
+  });
 }
 
 function holderOf({ id, value }: FoundToken): Caller & { readonly role: Role } {

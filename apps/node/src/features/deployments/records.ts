@@ -134,6 +134,8 @@ const DeploymentSchema = fields({
   ),
   /** It is an `up` with `--no-recreate`, whose success says nothing about the versions that it keeps. */
   keepsVersions: v.exactOptional(v.boolean()),
+  /** It is an `up` for which no user has given files, such as a `scale`, or that only adds a dependency. */
+  keepsFiles: v.exactOptional(v.boolean()),
   /** It is an `up --atomic`. `isLimited` says that its author is limited to the project. */
   atomic: v.exactOptional(fields({ isLimited: v.boolean() })),
   /** What follows from the failure of an `up --atomic`. */

@@ -15,6 +15,7 @@ import { newServiceWrites } from "./new-services.js";
 import type { Parts } from "./parts.js";
 import { claimsOfProgram } from "./program-claims.js";
 import { revisionRequestOf } from "./revision.js";
+import { onlyAdds } from "./source.js";
 
 /** The part of a request to the store that is left beside a large declaration and a large record. */
 const WRITES_BYTES_MAX = REQUEST_BYTES / 12;
@@ -107,6 +108,8 @@ function submittedFields({
 }: Accepted): Partial<DeploymentRecord> {
   const keepsVersions =
     request.action === "up" && request.services.some(({ recreate }) => recreate === "never");
+  const keepsFiles =
+    request.action === "up" && ((request.isDerived && !request.isEdit) || onlyAdds(request));
   const isAtomic = request.action === "up" && request.atomic === true;
   const { restores, restoresData, checkpoint } = program.plan;
   const notRestored = restoresData?.omitted.map(({ name }) => name) ?? [];
@@ -117,6 +120,7 @@ function submittedFields({
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
     ...(keepsVersions && { keepsVersions }),
+    ...(keepsFiles && { keepsFiles }),
     ...(isAtomic && { atomic: { isLimited: caller.project !== undefined } }),
     ...(restores && { restores }),
     ...(notRestored.length > 0 && { notRestored }),

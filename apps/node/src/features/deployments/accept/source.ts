@@ -97,7 +97,7 @@ function changesDefinition({ action, changed, inPlace }: ServicePlan): boolean {
 }
 
 /** Tells whether a request leaves every deployed definition as it is, as that of a `compose run` does. */
-function onlyAdds({ partial, services, remove = [], retire = [] }: UnattendedUp): boolean {
+export function onlyAdds({ partial, services, remove = [], retire = [] }: UnattendedUp): boolean {
   const recreatesNone = services.every(({ recreate }) => recreate === "never");
   return partial === true && recreatesNone && remove.length + retire.length === 0;
 }

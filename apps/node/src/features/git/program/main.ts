@@ -1,0 +1,60 @@
+// Deploys one commit with `@flotilla/deploy`. It runs in the sandbox, whose socket decides its rights.
+import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { json } from "node:stream/consumers";
+import { type Client, ClientError, createClient } from "@flotilla/client";
+import { unaccepted } from "@flotilla/client/internal";
+import { arrange } from "./checkout.js";
+import { failureOf, waitingFor } from "./obstacles.js";
+import { type Job, type Report, readCommit } from "./protocol.js";
+import { composeRelease, folderRelease } from "./release.js";
+
+/** These errors say nothing about the commit, so the daemon repeats the run. */
+const INTERRUPTIONS = ["unreachable", "uncertain", "store-unavailable", "machine-unreachable"];
+
+async function deployCommit(api: Client, job: Job): Promise<Report> {
+  const { id, subject } = readCommit(readFileSync("/.flotilla/commit", "utf8"))!;
+  const short = id.slice(0, 12);
+  const accept = job.accepted?.commit === id ? job.accepted.names : [];
+  let facts: Omit<Report, "state"> = {};
+  try {
+    const checkout = arrange(job);
+    if (checkout === undefined) {
+      const message = `commit ${short} has no Compose file and no units in ${job.directory}, so nothing was changed`;
+      const hint = `push them, or run flotilla git follow ${job.project} --directory DIRECTORY`;
+      return { state: "failed", obstacle: { reason: "no-project", message, hint } };
+    }
+    const { directory, mainFile, kept } = checkout;
+    const file = join(job.directory, relative(directory, mainFile ?? directory));
+    facts = { file, isFolder: mainFile === undefined };
+
+    const release = await (mainFile ? composeRelease : folderRelease)(api, job, checkout);
+    facts = { ...facts, inputs: release.inputs };
+    if (release.inputs === job.lastInputs) return { ...facts, state: "same" };
+
+    const missing = unaccepted([...checkout.consequences, ...(await release.plan())], accept);
+    if (missing.length > 0) {
+      return { ...facts, state: "waiting", obstacle: waitingFor(job, short, missing) };
+    }
+    facts = { ...facts, kept };
+    await release.deploy({ accept, atomic: true, checkout: { commit: id }, message: subject });
+    return { ...facts, state: "current" };
+  } catch (error) {
+    if (ClientError.is(error) && INTERRUPTIONS.includes(error.code)) throw error;
+    if (ClientError.is(error) && error.code === "not-accepted") {
+      return { ...facts, state: "waiting", obstacle: waitingFor(job, short, error.consequences) };
+    }
+    return { ...facts, state: "failed", obstacle: failureOf(job, short, error) };
+  }
+}
+
+async function main(): Promise<void> {
+  const api = createClient({ endpoints: ["unix:///.flotilla/api.sock"] });
+  const report = await deployCommit(api, (await json(process.stdin)) as Job);
+  process.stdout.write(`${JSON.stringify(report)}\n`, () => process.exit(0));
+}
+
+main().catch((error: Error) => {
+  console.error(error.message);
+  process.exit(1);
+});

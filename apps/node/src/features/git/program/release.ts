@@ -1,0 +1,78 @@
+// Compose files and folders of units, as the program plans and deploys them.
+import type { Client, Consequence } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
+import { loadProject } from "@flotilla/compose";
+import {
+  type ConsentOptions,
+  deployFolder,
+  deployProject,
+  type LoadProject,
+  type ProjectPlan,
+  planFolder,
+  planProject,
+  type ReleaseChoices,
+} from "@flotilla/deploy";
+import type { Checkout } from "./checkout.js";
+import { digestOf, pathsOf } from "./inputs.js";
+import type { Job } from "./protocol.js";
+import { findUploads, withUploads } from "./tracked-paths.js";
+
+/** A commit's version of a project. */
+export interface Release {
+  /** A digest of all that it is made from. */
+  readonly inputs: string;
+  /** Returns the consequences that a deployment would have. It must be called before `deploy`. */
+  plan(): Promise<Consequence[]>;
+  deploy(options: ReleaseChoices & ConsentOptions): Promise<unknown>;
+}
+
+/** Loads a Compose project. Rejects with ComposeError if its files are faulty. */
+export async function composeRelease(api: Client, job: Job, checkout: Checkout): Promise<Release> {
+  const { project: name, variables } = job;
+  const files = { cwd: checkout.directory, name, environment: variables, ...checkout.options };
+  let uploads: readonly string[] = [];
+  const load: LoadProject = async (choice) =>
+    withUploads(await loadProject({ ...files, ...choice }), uploads);
+  const options = { load, name, build: true, removeOrphans: true };
+
+  const project = await load({});
+  return {
+    inputs: await digestOf(project, pathsOf(project)),
+    async plan() {
+      const first = await planProject(api, options);
+      const found = await findUploads(api, first, job.isSource);
+      uploads = found.paths;
+      const plan = uploads.length > 0 ? await planProject(api, options) : first;
+      const removed = plan.orphans.map(({ service }) => service);
+      return [...found.consequences, ...consequencesOf(job, plan, removed)];
+    },
+    deploy: (choices) => deployProject(api, { ...options, ...choices }),
+  };
+}
+
+/** Loads a folder of units. Only its plan names the files that it uses. */
+export async function folderRelease(api: Client, job: Job, checkout: Checkout): Promise<Release> {
+  const { directory } = checkout;
+  const plan = await planFolder(api, { directory });
+  const units = plan.placement.request;
+  return {
+    inputs: await digestOf(units, [directory, ...plan.binds.map(({ source }) => source)]),
+    plan: async () => consequencesOf(job, plan, plan.removed),
+    deploy: (choices) => deployFolder(api, { directory, ...choices }),
+  };
+}
+
+/** Adds to a plan's consequences the changes that a person would notice in it. Nobody reads this one. */
+function consequencesOf(job: Job, plan: ProjectPlan, removed: readonly string[]): Consequence[] {
+  const removals = removed.map((service) =>
+    consequence("removed-service", service, `the commit would remove ${service}; its volumes stay`),
+  );
+  const consequences = [...(plan.consequences ?? []), ...removals];
+
+  const changed = plan.services.filter(({ action }) => action !== "none" && action !== "remove");
+  if (!job.isTakeover || changed.length === 0) return consequences;
+  const changes = changed.map(({ action, service }) => `${action} ${service}`).join(", ");
+  const message = `the first commit differs from what is deployed, and would ${changes}`;
+  const hint = `push any local edits, and store the variables of your shell with flotilla git env ${job.project}`;
+  return [...consequences, consequence("differs-from-git", job.project, message, hint)];
+}
