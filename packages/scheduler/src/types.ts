@@ -53,6 +53,11 @@ export interface Machine {
   readonly capacity?: Partial<Resources>;
   /** The machine keeps its units, but gets another only if no other machine can run it. */
   readonly avoided?: boolean;
+  /**
+   * Metadata keys. If present, the machine runs only the units that select it: with MachineMetadata= on
+   * one of these keys, MachineID=, `machine` or a tie. Their MachineOf= followers run there too.
+   */
+  readonly reservedFor?: readonly string[];
 }
 
 /** A preference for or against machines that have this metadata. */
@@ -195,6 +200,7 @@ export interface Refusal {
   readonly option:
     | "MachineID"
     | "MachineMetadata"
+    | "Reserved"
     | "MachineOf"
     | "Conflicts"
     | "Replaces"

@@ -1,3 +1,4 @@
+import { reserved } from "../filters/reserved.js";
 import type { MachineNode } from "../model/machine-node.js";
 import { Machines } from "../model/machines.js";
 import { byName, conflict, type Peer, replaces, type UnitNode } from "../model/unit-node.js";
@@ -177,8 +178,8 @@ export class Cluster {
 
   #eligibleGlobals(machine: MachineNode): readonly UnitNode[] {
     const { fit } = this.machines;
-    machine.eligibleGlobals ??= this.units.globals.filter(({ shape }) =>
-      fit.eligible(shape).has(machine.rank),
+    machine.eligibleGlobals ??= this.units.globals.filter(
+      (unit) => fit.eligible(unit.shape).has(machine.rank) && reserved.passes(unit, machine, this),
     );
     return machine.eligibleGlobals;
   }

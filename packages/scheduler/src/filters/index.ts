@@ -11,6 +11,7 @@ import { machineMetadata } from "./machine-metadata.js";
 import { machineOf } from "./machine-of.js";
 import { ports } from "./ports.js";
 import { replaces } from "./replaces.js";
+import { reserved } from "./reserved.js";
 import { RESOURCE_FILTERS } from "./resources.js";
 
 /** Availability comes first, then fleet's checks in fleet's order, then those that fleet lacks. */
@@ -18,6 +19,7 @@ const FILTERS: readonly Filter[] = [
   availability,
   machineId,
   machineMetadata,
+  reserved,
   machineOf,
   conflicts,
   replaces,
@@ -30,6 +32,7 @@ const FILTERS: readonly Filter[] = [
 const GLOBAL_FILTERS: readonly Filter[] = [
   availability,
   machineMetadata,
+  reserved,
   conflicts,
   ...RESOURCE_FILTERS,
 ];
@@ -71,6 +74,7 @@ export function fitsStatically(unit: UnitNode, machine: MachineNode, cluster: Cl
     availability.passes(unit, machine, cluster) &&
     machineId.passes(unit, machine, cluster) &&
     failures.passes(unit, machine, cluster) &&
+    reserved.passes(unit, machine, cluster) &&
     (unit.shape.metadata.length === 0 || machineMetadata.passes(unit, machine, cluster))
   );
 }

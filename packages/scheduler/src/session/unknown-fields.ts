@@ -10,6 +10,7 @@ const MACHINE: KnownOptions<MachineInput> = {
   availability: true,
   capacity: true,
   avoided: true,
+  reservedFor: true,
 };
 const CAPACITY: KnownOptions<MachineInput["capacity"]> = { cpu: true, memory: true, tasks: true };
 const REQUESTS: KnownOptions<Job["requests"]> = { ...CAPACITY, cpuWeight: true };
