@@ -19,6 +19,8 @@ export interface Peer {
   readonly mtu?: number | undefined;
   /** Present if the underlay leads to it: `direct`, or with the tunnel `nested` in it. */
   readonly underlay?: "direct" | "nested" | undefined;
+  /** It reaches only the containers that share a network with its own, and their `routedPorts`. */
+  readonly restricted?: boolean | undefined;
 }
 
 /** Consecutive host ports that lead to consecutive ports of a container. */
@@ -66,6 +68,8 @@ export interface Container {
   readonly outwardAddress?: string | undefined;
   /** Its addresses on macvlan and ipvlan networks. Its own host reaches them through the veth pair. */
   readonly uplinkAddresses?: readonly string[] | undefined;
+  /** The TCP ports that the processes of restricted peers may reach. Ignored unless the container is local. */
+  readonly routedPorts?: readonly number[] | undefined;
   /** Its machine does not answer. A service that drops it also drops its established connections. */
   readonly unreachable?: boolean | undefined;
 }
@@ -176,6 +180,7 @@ export function checkState(state: HostState): void {
     parseAddress(ports.ip ?? "0.0.0.0");
     checkPorts(ports);
   }
+  for (const { routedPorts = [] } of containers) routedPorts.forEach(checkPort);
   for (const { uplinkAddresses = [] } of containers) uplinkAddresses.forEach(parseAddress);
   for (const own of state.subnets ?? []) {
     check(contains(own.subnet, own.gateway), own.gateway, `in ${own.subnet}`);

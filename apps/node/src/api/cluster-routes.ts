@@ -4,6 +4,7 @@ import { resolve } from "@flotilla/discovery";
 import type { KeyValue } from "@flotilla/kv";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
+import { outsideAddressOf } from "../state/membership/distant.js";
 import type { MachineRecord } from "../state/records.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Registry } from "../state/writes/registry.js";
@@ -66,7 +67,12 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
           const { id, name, ip, metadata, api, version, availability = "active" } = value;
           const capacity = capacityOf(value);
           const { architecture, capabilities = [] } = value;
-          const facts = { ...(architecture === undefined ? {} : { architecture }), capabilities };
+          const outsideAddress = outsideAddressOf(view, id);
+          const facts = {
+            ...(architecture === undefined ? {} : { architecture }),
+            ...(outsideAddress && { outsideAddress }),
+            capabilities,
+          };
           return { id, name, ip, metadata, api, version, availability, capacity, ...facts };
         })
         .sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -14,5 +14,11 @@ export function callAfterDisconnect(addRoutes, route: string, parameters: Record
   const response = Object.assign(new PassThrough(), { writeHead: () => response });
   response.destroy();
   const query = new URLSearchParams();
-  return handlers.get(route)({ response, parameters, query, signal: AbortSignal.abort() });
+  return handlers.get(route)({
+    response,
+    parameters,
+    query,
+    caller: {},
+    signal: AbortSignal.abort(),
+  });
 }

@@ -9,6 +9,8 @@ export interface MachineInfo {
   readonly id: string;
   readonly name: string;
   readonly ip: string;
+  /** The address at which clients reach a distant machine, whose `ip` only the cluster reaches. */
+  readonly outsideAddress?: string;
   readonly metadata: Readonly<Record<string, string>>;
   /** The URL of its API, as `http://host:port`. */
   readonly api: string;

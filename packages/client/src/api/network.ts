@@ -6,7 +6,7 @@ export interface NetworkMachine {
   readonly name?: string;
   /** Absent until the leader has leased one. */
   readonly subnet?: string;
-  /** Its address outside the tunnel. */
+  /** Its address outside all tunnels, at which clients reach its published ports. */
   readonly endpoint: string;
   /** `unreachable`: it is up, but does not answer the machine that was asked through the tunnel. */
   readonly state: "up" | "down" | "unreachable";

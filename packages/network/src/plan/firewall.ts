@@ -22,6 +22,7 @@ import {
 } from "../state.js";
 import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
 import { pauseObjects, TO_PAUSES } from "./pauses.js";
+import { peerRestrictions } from "./restricted-peers.js";
 import { sourceObjects, subnetAddresses } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
 import { type AllowedTransit, TRANSIT_CHAIN, transitObjects } from "./transit.js";
@@ -59,6 +60,7 @@ export function planTable(state: HostState, transit?: AllowedTransit): Table {
   checkState(state);
   const gateway = gatewayAddress(state.subnet);
   const facts: Facts = { ...state, gateway, local: localContainers(state) };
+  const restrictions = peerRestrictions(state.peers, facts.local);
   return new Map([
     chain("refuse", ["meta l4proto tcp reject with tcp reset", "reject"]),
     ...machineSets(facts),
@@ -71,7 +73,8 @@ export function planTable(state: HostState, transit?: AllowedTransit): Table {
     ...subnetObjects(facts),
     ...transitObjects(transit),
     chain("from_container", fromContainerRules(facts)),
-    chain("from_tunnel", FROM_TUNNEL_RULES),
+    ...restrictions.objects,
+    chain("from_tunnel", [...FROM_TUNNEL_RULES, ...restrictions.rules, "accept"]),
     chain("to_host", toHostRules(facts)),
     ...filterChains(facts),
     ...natChains(facts),
@@ -335,13 +338,13 @@ function fromContainerRules({ range, gateway }: Facts): string[] {
 
 /**
  * The sender's machine has already checked the connection. This second check covers a sender with an
- * outdated state. It admits unknown sources, because a new container connects before all machines know it.
+ * outdated state. It admits the unknown sources of peers that are not restricted, because a new
+ * container connects before all machines know it.
  */
 const FROM_TUNNEL_RULES = [
   `oifname != ${VETH} drop`,
   "ip daddr vmap @networks",
   "ip saddr @containers goto refuse",
-  "accept",
 ];
 
 function toHostRules(facts: Facts): string[] {

@@ -7,7 +7,9 @@ export const reserved: Filter = {
   passes({ global, machineId, peers, shape }, { id, machine: { reservedFor } }) {
     if (reservedFor === undefined) return true;
     const isPinned = !global && machineId !== undefined && names(machineId, id);
-    return isPinned || peers.length > 0 || shape.metadata.some(([key]) => reservedFor.includes(key));
+    return (
+      isPinned || peers.length > 0 || shape.metadata.some(([key]) => reservedFor.includes(key))
+    );
   },
   explain: () => "must select the machine by name or label to run",
 };

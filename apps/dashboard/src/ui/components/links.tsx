@@ -27,7 +27,8 @@ export function useAddresses(): Query<Addresses> {
 function hostOf(machine: string, scheme: Scheme): string {
   const isOwnNameUsable = scheme === "http" && !isLoopback(location.hostname);
   if (isSingleServer.value && isOwnNameUsable) return location.hostname;
-  return machines.value.find(({ id }) => id === machine)?.ip ?? location.hostname;
+  const info = machines.value.find(({ id }) => id === machine);
+  return info?.outsideAddress ?? info?.ip ?? location.hostname;
 }
 
 /** Opens an application in a new tab. */

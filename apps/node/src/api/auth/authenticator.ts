@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Role } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
+import { isDistant } from "../../state/membership/distant.js";
 import {
   type CertificateClaim,
   claimOf,
@@ -17,7 +18,7 @@ import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
 import { bearerToken, type FoundToken, findToken } from "./tokens.js";
-import { isWorkerRead, READ_AS_HEADER } from "./worker-reads.js";
+import { isWorkerRead, listsContainerFiles, READ_AS_HEADER } from "./worker-reads.js";
 
 /** The access that a route requires: none, a user role, a manager (`peer`), or any machine. */
 export type Access = "none" | Role | "peer" | "machine";
@@ -69,12 +70,21 @@ export class Authenticator {
     const identity = this.#identityOf(request.socket);
     if (identity?.kind === "machine") {
       const { name, role } = identity;
+      this.#limitDistant(name, request);
       return { kind: "machine", role, name: `machine ${name}`, machineId: name };
     }
     if (this.requiresCertificate && identity?.kind !== "unscoped") refuseOutsider();
     if (!this.#signed.has(request)) this.#checkSignature(request);
     this.#signed.add(request);
     return { kind: "machine", role: "manager", name: "a machine with the peer key" };
+  }
+
+  #limitDistant(machine: string, request: IncomingMessage): void {
+    const isForeign = machine !== this.#machineId && isDistant(this.#view, machine);
+    if (!isForeign || !listsContainerFiles(request)) return;
+    throw new NodeError("not-allowed", "a distant machine may not list the files of containers", {
+      hint: managerHint(this.#view),
+    });
   }
 
   #checkSignature({ method = "", url = "", headers }: IncomingMessage): void {
@@ -110,6 +120,7 @@ export class Authenticator {
     }
     const role = USER_ROLES.find((each) => each === headers[READ_AS_HEADER]);
     if (identity.kind === "machine" && role !== undefined && isWorkerRead(request)) {
+      this.#limitDistant(identity.name, request);
       return { kind: "user", name: `a caller on machine ${identity.name}`, role };
     }
     throw new NodeError("not-allowed", `${name} has no role`, {

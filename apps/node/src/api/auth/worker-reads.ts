@@ -25,3 +25,8 @@ export function isWorkerRead({
     ? READS.test(pathname)
     : method === "POST" && pathname === "/flotilla/v1/plan";
 }
+
+/** Whether a request lists the files of a container, which a distant machine may not do. */
+export function listsContainerFiles({ url = "/" }: Pick<IncomingMessage, "url">): boolean {
+  return /\/units\/[^/]+\/diff$/.test(new URL(url, "http://node").pathname);
+}

@@ -33,7 +33,10 @@ export function fitsNowhere(unit: string, { view, models, planner }: Source): bo
   };
   return (
     candidates.length > 0 &&
-    candidates.every((verdict) => refuses(verdict, "MachineMetadata") || isTooSmall(verdict))
+    candidates.every(
+      (verdict) =>
+        refuses(verdict, "MachineMetadata") || refuses(verdict, "Reserved") || isTooSmall(verdict),
+    )
   );
 }
 

@@ -13,6 +13,7 @@ import type { BackupMethod } from "@flotilla/client";
 import { isWithin } from "@flotilla/internal";
 import { parseUnitName } from "@flotilla/units";
 import { hostDataOf } from "../../state/data/local-data.js";
+import { isDistant } from "../../state/membership/distant.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { ONE_OFF_LABEL } from "../../state/runs/launch.js";
@@ -173,7 +174,8 @@ function survey(known: Known, uses: readonly Use[]): { items: Item[]; omitted: O
   const entries = entriesOf({ view, models, ownership: projects.ownership }, uses)
     .filter((entry) => !isEmptyAnonymousVolume(known, entry))
     .map((entry) => markIfTransient(known, entry))
-    .map((entry) => keepIfWritten(known, entry));
+    .map((entry) => keepIfWritten(known, entry))
+    .map((entry) => markIfUnconfirmed(known, entry));
   const nested = nest(entries, map, {
     merges: (outer, inner) => merges(known, outer, inner),
     takes: (_outer, inner) => isLeftOutOfOuter(inner),
@@ -217,6 +219,24 @@ function markIfTransient({ view, models }: Known, entry: Entry): Entry {
   if (model !== undefined && !(ONE_OFF_LABEL in (model.container?.labels ?? {}))) return entry;
   const reason = model ? "it belongs to a one-off container" : "its container was removed";
   return { ...entry, reason, isTransient: true };
+}
+
+/**
+ * Leaves out a volume that only a distant machine's own report puts there. Saving it would give that machine
+ * the credentials of the repository.
+ */
+function markIfUnconfirmed({ view }: Known, entry: Entry): Entry {
+  const { type, name, machine, owner, reason } = entry;
+  if (type !== "volume" || reason !== undefined || !isDistant(view, machine)) return entry;
+  const home = owner
+    ? machineOfData(view, owner.unit)
+    : view.records.volume.get(splitName(name)[0])?.value.machine;
+  if (home === machine) return entry;
+  return {
+    ...entry,
+    reason: "the cluster has not put it on its distant machine",
+    isTransient: true,
+  };
 }
 
 /**

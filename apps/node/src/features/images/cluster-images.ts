@@ -10,6 +10,7 @@ import type {
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
+import { nearMachines } from "../../state/membership/distant.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";
@@ -158,8 +159,7 @@ export class ClusterImages {
     await writer.catchUp();
     await own?.reserve(tags);
     const body = { ...request, tags, ...network, ...(own && { confined: own.buildConfinement() }) };
-    const machines = [...view.machines.values()].map(({ value }) => value);
-    const machine = chooseBuilder(machines, machineId, body);
+    const machine = chooseBuilder(nearMachines(view), machineId, body);
     await options.onProgress?.({ type: "status", text: `Building on ${catalog.nameOf(machine)}` });
     const { image, bases } = await runOn(machine, "build", body, options);
     for (const base of bases) {

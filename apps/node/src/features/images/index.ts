@@ -18,6 +18,7 @@ import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
 import { ClusterImages } from "./cluster-images.js";
 import { Containers } from "./containers.js";
+import { DistantAccess } from "./distant-access.js";
 import type { EngineImages, EngineImagesOptions } from "./engine-images.js";
 import { copyFindings } from "./findings.js";
 import { IMAGE_FOLLOWERS } from "./followers.js";
@@ -317,7 +318,11 @@ async function openImages(
         sweep,
         privateNetworks,
       });
-      const peer = { view, peers, machineId, local, handlers };
+      const access = new DistantAccess({
+        ...context,
+        blobPath: (digest) => local.blobPath(digest),
+      });
+      const peer = { view, peers, machineId, local, handlers, access };
       runOn = machineRunner(peer);
       const buildSettings = () => readBuildSettings(context);
       cluster = new ClusterImages({

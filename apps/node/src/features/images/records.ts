@@ -74,6 +74,13 @@ export const IMAGE_KINDS = {
     followers: copyFollowers,
   },
   /** By registry host. Unlike a login it is public, so workers read it too. */
+  /** By `ID/MACHINE`, while a manager has a distant machine fetch an image. */
+  imageGrant: {
+    folder: "image-grants",
+    schema: fields({ digest: v.string() }),
+    writer: "manager",
+    followers: "machine",
+  },
   registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager", followers: "all" },
   /** One record, named `cluster`. */
   buildSettings: {

@@ -8,7 +8,7 @@ export const COPIES = 2;
 /** The parts of a machine's record that decide where copies go. */
 export type Candidate = Pick<
   MachineRecord,
-  "id" | "capabilities" | "architecture" | "availability" | "disk"
+  "id" | "capabilities" | "architecture" | "availability" | "disk" | "distant"
 >;
 
 /** The state of one image's copies. */
@@ -35,14 +35,20 @@ export function canRun(machine: Candidate, platforms: readonly string[]): boolea
   return platforms.length === 0 || architecturesOf(platforms).includes(machine.architecture ?? "");
 }
 
+/** Tells whether a machine's copies count towards {@link COPIES}. */
+export function keepsCopies({ availability, distant }: Candidate): boolean {
+  return availability !== "draining" && distant === undefined;
+}
+
 /**
  * Returns how many copies are missing, and the machines that should make them, best first. Every
  * machine computes the same order (rendezvous hashing), so no leader has to assign copies. A copy
- * on a draining machine does not count, because that machine is about to leave.
+ * on a draining machine does not count, because that machine is about to leave. A distant machine
+ * has only the images of its own units.
  */
 export function planReplicas(state: ReplicaState): { missing: number; candidates: string[] } {
   const { digest, platforms, holders, failed } = state;
-  const staying = state.machines.filter(({ availability }) => availability !== "draining");
+  const staying = state.machines.filter(keepsCopies);
   const missing = Math.max(0, COPIES - staying.filter(({ id }) => holders.includes(id)).length);
   if (missing === 0) return { missing, candidates: [] };
   const rank = (machine: Candidate): string => {

@@ -1,7 +1,7 @@
 import type { Audience, FollowedRecord, Link } from "../../state/kinds/kind.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { ALL_MACHINES, machineTopic, peerTopic } from "../../state/view/topics.js";
-import { COPIES, planReplicas } from "./replicas.js";
+import { COPIES, keepsCopies, planReplicas } from "./replicas.js";
 
 /** A few of an image's copies, with their machines. They let a worker decide as if it saw all. */
 export const sourcesTopic = (digest: string): string => `sources:${digest}`;
@@ -30,11 +30,11 @@ export function sourceLinks({ machines, records }: ClusterView): Map<string, Lin
     const copy = { id, revision, hasFailed: value.error !== undefined };
     if (machines.has(id) && !copies.get(digest)?.push(copy)) copies.set(digest, [copy]);
   }
-  const isDraining = (id: string): boolean => machines.get(id)?.value.availability === "draining";
+  const isUncounted = (id: string): boolean => !keepsCopies(machines.get(id)!.value);
   const live = [...machines.values()].map(({ value }) => value);
   const links = new Map<string, Link[]>();
   for (const [digest, all] of copies) {
-    all.sort((a, b) => +isDraining(a.id) - +isDraining(b.id) || a.revision - b.revision);
+    all.sort((a, b) => +isUncounted(a.id) - +isUncounted(b.id) || a.revision - b.revision);
     const counts = new Map<string | undefined, number>();
     const holders = all.flatMap(({ id, hasFailed }) => {
       if (hasFailed) return [];
@@ -44,7 +44,7 @@ export function sourceLinks({ machines, records }: ClusterView): Map<string, Lin
     });
     const failed = all.flatMap(({ id, hasFailed }) => (hasFailed ? [id] : []));
     const { platforms = [], resolvedBy = [] } = records.image.get(digest)?.value ?? {};
-    const isSafe = holders.filter((id) => !isDraining(id)).length >= COPIES;
+    const isSafe = holders.filter((id) => !isUncounted(id)).length >= COPIES;
     const plan = isSafe
       ? undefined
       : planReplicas({ digest, platforms, machines: live, holders, failed });

@@ -2,9 +2,10 @@ import type { IngressBackend } from "@flotilla/client";
 import { type IngressForwardAuth, isValidUnitName, type UnitModel } from "@flotilla/units";
 import { attachmentOf } from "@flotilla/units/internal";
 import { formatAddress } from "../../address.js";
+import { belongsOn } from "../../state/placement/belongs-on.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { isServing } from "../../state/readiness.js";
-import type { Records } from "../../state/records.js";
+import type { MachineRecord, Records } from "../../state/records.js";
 import { fileOn, givenIn } from "../../state/rollouts/file-on.js";
 import { switchesOf } from "../../state/rollouts/replacements.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -12,6 +13,7 @@ import { GUARD_UNIT } from "../../state/units/reserved-units.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { TrackedNames } from "../../state/view/tracked-names.js";
+import { isInOwnSubnet, type RoutedPort } from "../network/index.js";
 import { type Claim, claimsIn } from "./claims.js";
 import { dashboardBackends, isDashboardUnit } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";
@@ -28,6 +30,9 @@ interface FileClaims {
   readonly age: number;
   readonly claims: readonly Claim[];
 }
+
+/** Returns the port at which a unit gets requests, if it gets any. */
+type PortOf = (model: UnitModel) => number | undefined;
 
 /** Derives routes and backends from the view. The cost depends only on the units with `Ingress=`. */
 export class ClusterRoutes {
@@ -94,13 +99,8 @@ export class ClusterRoutes {
   /** The instances of a route that are loaded on a live machine, and those that stand in for them. */
   backends(route: Route): IngressBackend[] {
     if (this.isDashboard(route)) return dashboardBackends(this.#view, route.rule);
-    // A held route may have the claims of a wider one.
-    const name = routeName(route.claims[0]?.rule ?? route.rule);
     const units = this.unitsOf(route);
-    const own = this.#backends(units, (model) => {
-      const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
-      return rule?.redirect === undefined ? rule?.port : undefined;
-    });
+    const own = this.#backends(units, portOfRoute(route));
 
     if (route.former === undefined || own.some(({ healthy }) => healthy)) return own;
     return this.awaitsReplacement(units) ? own : [...own, ...this.backends(route.former)];
@@ -113,7 +113,31 @@ export class ClusterRoutes {
 
   /** The instances of an authentication service that are loaded on a live machine. */
   authBackends(auth: IngressForwardAuth): IngressBackend[] {
-    return this.#backends(this.authUnits(auth), (model) => model && auth.port);
+    return this.#backends(this.authUnits(auth), () => auth.port);
+  }
+
+  /** The ports on one machine to which the proxies may send requests, also before their units have started. */
+  portsOn(machine: string): RoutedPort[] {
+    const view = this.#view;
+    const ports = new Map<string, RoutedPort>();
+    const add = (units: readonly string[], portOf: PortOf): void => {
+      for (const unit of units) {
+        const isScheduled = view.schedule.get(unit)?.value.machine === machine;
+        if (!isScheduled && !view.states.get(unit)?.has(machine)) continue;
+        const file = fileOn(view, unit, machine);
+        const model = file && this.#models.get(unit, file).model;
+        const port = model && portOf(model);
+        if (model === undefined || port === undefined) continue;
+        const attachment = this.#attachedUnit(model);
+        ports.set(`${attachment} ${port}`, { ...(attachment && { attachment }), port });
+      }
+    };
+    for (const route of this.table().routes) {
+      if (!this.isDashboard(route)) add(this.unitsOf(route), portOfRoute(route));
+      const auth = route.rule.forwardAuth;
+      if (auth) add(this.authUnits(auth), () => auth.port);
+    }
+    return [...ports.values()];
   }
 
   /** The units that may get a route's requests. */
@@ -148,25 +172,20 @@ export class ClusterRoutes {
     );
   }
 
-  #backends(
-    units: readonly string[],
-    portOf: (model: UnitModel | undefined) => number | undefined,
-  ): IngressBackend[] {
+  #backends(units: readonly string[], portOf: PortOf): IngressBackend[] {
     const view = this.#view;
     const backends: IngressBackend[] = [];
     for (const unit of units) {
       for (const [machine, { value: state }] of view.states.get(unit) ?? []) {
         const file = fileOn(view, unit, machine);
         const model = file && this.#models.get(unit, file).model;
-        const port = portOf(model);
-        const machineIp = view.machines.get(machine)?.value.ip;
-        if (port === undefined || machineIp === undefined) continue;
-        const owner = model?.container?.pod?.unit ?? unit;
-        const network = attachmentOf(owner === unit ? model : modelOf(owner, view, this.#models));
-        const isBridged = network !== undefined && network.network !== "host";
-        const host = isBridged
-          ? view.records.attachment.get(`${owner}/${machine}`)?.value.address
-          : machineIp;
+        const port = model && portOf(model);
+        const record = view.machines.get(machine)?.value;
+        if (model === undefined || port === undefined || record === undefined) continue;
+        // A distant machine must not attract requests by reporting a unit.
+        if (record.distant && !belongsOn(model, machine, view)) continue;
+        const attachment = this.#attachedUnit(model);
+        const host = attachment === undefined ? record.ip : this.#addressOf(attachment, record);
         // An instance with another file is about to be replaced.
         const stays = state.leaving !== true && state.hash === file?.hash;
         backends.push({
@@ -178,6 +197,23 @@ export class ClusterRoutes {
       }
     }
     return backends;
+  }
+
+  /** Returns the unit that has the address of a container, or undefined if it uses the host's network. */
+  #attachedUnit(model: UnitModel): string | undefined {
+    const pod = model.container?.pod?.unit;
+    const network = attachmentOf(
+      pod === undefined ? model : modelOf(pod, this.#view, this.#models),
+    );
+    const isBridged = network !== undefined && network.network !== "host";
+    return isBridged ? (pod ?? model.name.name) : undefined;
+  }
+
+  /** A distant machine must not direct the proxies to another host. */
+  #addressOf(unit: string, { id, distant }: MachineRecord): string | undefined {
+    const address = this.#view.records.attachment.get(`${unit}/${id}`)?.value.address;
+    if (address === undefined || distant === undefined) return address;
+    return isInOwnSubnet(this.#view, id, address) ? address : undefined;
   }
 
   /** Returns the claims by the name of their record. A damaged record keeps those that it last had. */
@@ -227,6 +263,15 @@ export class ClusterRoutes {
     }
     return [...claims.values()];
   }
+}
+
+function portOfRoute(route: Route): PortOf {
+  // A held route may have the claims of a wider one.
+  const name = routeName(route.claims[0]?.rule ?? route.rule);
+  return (model) => {
+    const rule = model.flotilla.ingress?.find((each) => routeName(each) === name);
+    return rule?.redirect === undefined ? rule?.port : undefined;
+  };
 }
 
 /** Orders claims, which are given oldest first, so that the earlier one wins a conflict. */

@@ -3,6 +3,7 @@ import { INGRESS_UNIT, machineDown, unitDown } from "@flotilla/client/internal";
 import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { IngressRule } from "@flotilla/units";
 import { upMachinesWith } from "../../state/capabilities/queries.js";
+import { isExposed, outsideAddressOf } from "../../state/membership/distant.js";
 import { downMachines } from "../../state/membership/roster.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { LEGO_DOWNLOAD } from "./certificates/lego.js";
@@ -163,18 +164,26 @@ function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route)
 }
 
 const HINTS = {
-  acme: "check that the name resolves to a machine with ingress, that port 80 is open, and the settings of flotilla ingress acme; setting them again retries at once",
   dns: `install ${LEGO_DOWNLOAD} on every manager, and check --dns and its credentials in flotilla ingress acme; setting them again retries at once`,
   internal: "check that a manager has the cluster key",
   secret: "store a valid certificate and key with flotilla secret set",
 };
+
+/** Behind NAT, only an exposed machine gets the CA's request. */
+function challengeHint(view: ClusterView): string {
+  const exposed = [...view.records.member]
+    .filter(([id, { value }]) => isExposed(view, id) && !value.removed)
+    .map(([id, { value }]) => `${outsideAddressOf(view, id)} (${value.name})`);
+  const target = exposed.length > 0 ? exposed.join(" or ") : "a machine with ingress";
+  return `check that the name resolves to ${target}, that port 80 is open, and the settings of flotilla ingress acme; setting them again retries at once`;
+}
 
 function certificateFindings(view: ClusterView, rule: IngressRule, now: number): KnownFinding[] {
   const { host: where } = rule;
   const source = wantedBy(view, rule)?.source;
   if (source === undefined) return [];
   const usesDns = where.startsWith("*") || dnsFor(view, where) !== undefined;
-  const hint = HINTS[source === "acme" && usesDns ? "dns" : source];
+  const hint = source !== "acme" ? HINTS[source] : usesDns ? HINTS.dns : challengeHint(view);
   const { error, needsAcme } = certificateOf(view, rule, now) ?? {};
   const issued = view.records.ingressCertificate.get(where)?.value.issued;
   const findings: KnownFinding[] = [];

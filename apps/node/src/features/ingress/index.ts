@@ -4,10 +4,11 @@ import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isUpWith } from "../../state/capabilities/queries.js";
+import { hasDistantMachine } from "../../state/membership/distant.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { type Network, networkFeature } from "../network/index.js";
+import { type Network, networkFeature, ROUTED_PORTS } from "../network/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import {
   findTmpfs,
@@ -187,7 +188,15 @@ async function openIngress(
           trustedCa: () => peers.trustedCa,
           fetchKey: (id, signal) => delivery.fetch(id, signal),
         });
-  if (proxy !== undefined) view.include("ingress", [PROXY_TOPIC]);
+  // A machine without Caddy must know which of its ports to open for a distant one.
+  let followsRoutes = false;
+  const followRoutes = (): void => {
+    if (followsRoutes || (proxy === undefined && !hasDistantMachine(view))) return;
+    followsRoutes = true;
+    view.include("ingress", [PROXY_TOPIC]);
+  };
+  followRoutes();
+  if (!followsRoutes) closing.signal.addEventListener("abort", view.onChange(followRoutes));
   const directory = (): string => proxy?.logDirectory ?? "";
   const metrics = proxy && new RequestMetrics({ routes, directory, log });
   let addresses: MachineAddresses | undefined;
@@ -207,6 +216,7 @@ async function openIngress(
     contributions: [
       proxySecrets,
       keepAcmeSecrets,
+      ROUTED_PORTS.contribute(() => routes.portsOn(machineId)),
       SECRET_VALUE_GUARDS.contribute(usersGuard(routes, mayUse)),
     ],
     capabilities: proxy ? ["ingress"] : [],

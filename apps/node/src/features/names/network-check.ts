@@ -1,5 +1,6 @@
 // Tests the paths of an application's traffic on the running network, with two containers and a Caddy.
 // The check needs no image, changes no route, and stores nothing in the cluster.
+
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { resolve as resolvePath } from "node:path";
@@ -13,6 +14,7 @@ import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { limited } from "../../limited.js";
+import { isDistant } from "../../state/membership/distant.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { type RunTrial, withTrialContainers } from "../../trial-containers.js";
 import type { FeatureContext } from "../feature.js";
@@ -73,11 +75,15 @@ export function networkCheckRoutes(
     )
     .on(
       REACH_ROUTE,
-      async ({ request, response, signal }) => {
+      async ({ request, response, caller, signal }) => {
         const schema = v.object({ address: v.pipe(v.string(), v.ipv4()) });
         const { address } = checked(schema, await readJson(request));
-        const isContainer = (): boolean =>
-          contains(network.applied?.range ?? "0.0.0.0/32", address);
+        // A machine checks only its own containers. One with the peer key has no ID.
+        const allowed = (): string | undefined =>
+          caller.machineId === undefined
+            ? network.applied?.range
+            : context.view.records.subnet.get(caller.machineId)?.value.subnet;
+        const isContainer = (): boolean => contains(allowed() ?? "0.0.0.0/32", address);
         await streamJob(response, async () => ({
           isReached: await reaches(address, signal, isContainer),
         }));
@@ -176,7 +182,9 @@ async function reachFromPeer(
     ...live,
     ...(view.isPartial ? view.records.networkPeer : []),
   ]);
-  for (const id of [...known.keys()].filter((one) => one !== machineId).slice(0, 3)) {
+  // The firewall keeps a distant machine from the trial container.
+  const helpers = [...known.keys()].filter((id) => id !== machineId && !isDistant(view, id));
+  for (const id of helpers.slice(0, 3)) {
     const name = nameOfMachine(view, id);
     try {
       const answer = await peers.open(id, { route: REACH_ROUTE, body: { address }, signal });

@@ -33,6 +33,14 @@ export function mayAttach(
   );
 }
 
+/** Tells whether a unit's file names all networks of an attachment. */
+export function declaresNetworks(
+  declared: readonly ContainerNetwork[],
+  { networks }: AttachmentRecord,
+): boolean {
+  return networks.every(({ name }) => declared.some((network) => matches(network.name, name)));
+}
+
 /** Every machine routes the subnet that a record names. */
 function mayHave(own: Joined["own"], { pool, ip }: ContainerNetwork): boolean {
   if (own === undefined) return true;

@@ -21,12 +21,16 @@ export function liveAttachments(view: NetworkView): Attachment[] {
   const found: Attachment[] = [];
   for (const [key, { value }] of view.records.attachment) {
     const [unit = "", machine = ""] = key.split("/");
-    const prefix = subnetPrefix(view, machine);
-    if (prefix === undefined || !view.machines.has(machine)) continue;
-    const isOwn = value.address.startsWith(prefix) && value.address !== `${prefix}1`;
-    if (isOwn) found.push({ ...value, unit, machine });
+    const counts = view.machines.has(machine) && isInOwnSubnet(view, machine, value.address);
+    if (counts) found.push({ ...value, unit, machine });
   }
   return found;
+}
+
+/** Tells whether a container of a machine can have this address. */
+export function isInOwnSubnet(view: NetworkView, machine: string, address: string): boolean {
+  const prefix = subnetPrefix(view, machine);
+  return prefix !== undefined && address.startsWith(prefix) && address !== `${prefix}1`;
 }
 
 /** Returns the machine in an attachment's key. */

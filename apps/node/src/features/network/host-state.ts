@@ -5,6 +5,7 @@ import { containerPathBetween } from "../../state/membership/distant.js";
 import { isTrial } from "../../state/membership/trial.js";
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
+import type { RoutedPort } from "./routed-ports.js";
 import { networkSettings } from "./settings.js";
 import { soleContainers } from "./sole-containers.js";
 import { outwardPlaceOf } from "./subnets/endpoints.js";
@@ -28,6 +29,8 @@ export interface LocalFacts {
   readonly pathMtus?: ReadonlyMap<string, number>;
   /** The listeners of an external store. */
   readonly storeEndpoints: readonly Endpoint[];
+  /** The ports of this machine's units that distant machines may reach. */
+  readonly routedPorts?: readonly RoutedPort[];
   /** Returns the pauses, given the containers of all live machines. */
   readonly pausesOf?: (attachments: readonly Attachment[]) => readonly Pause[];
 }
@@ -53,7 +56,10 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     const { endpoint, wireguardKey } = value;
     const underlay = containerPathBetween(view, machineId, id);
     const mtu = local.pathMtus?.get(leased);
-    peers.push({ subnet: leased, endpoint, wireguardKey, mtu, ...(underlay && { underlay }) });
+    const peer = { subnet: leased, endpoint, wireguardKey, mtu, ...(underlay && { underlay }) };
+    // A distant machine must not direct the tunnel's packets to another host.
+    const member = view.records.member.get(id)?.value;
+    peers.push(member?.distant ? { ...peer, endpoint: member.ip, restricted: true } : peer);
   }
   const knownAs = new Map<string, Record<string, string>>();
   for (const attachment of attachments) {
@@ -90,6 +96,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       unreachable: unreachable.has(attachment.machine),
       ...uplinksOf(attachment),
       ...(attachment.machine === machineId && outwardOf(attachment, pooled.subnets)),
+      ...(attachment.machine === machineId && routedPortsOf(attachment, local)),
       ...(knownAs.has(attachment.address) && { knownAs: knownAs.get(attachment.address) }),
     }),
   );
@@ -120,6 +127,11 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     protectedPorts: own.controlPorts,
     protectedEndpoints,
   };
+}
+
+function routedPortsOf({ unit }: Attachment, local: LocalFacts): Pick<Container, "routedPorts"> {
+  const own = local.routedPorts?.filter(({ attachment }) => attachment === unit) ?? [];
+  return own.length > 0 ? { routedPorts: own.map(({ port }) => port) } : {};
 }
 
 function sharedNetworks({ networks, isolatedOn = [] }: Attachment): string[] {

@@ -5,7 +5,9 @@ import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf, IPV6_PORTS_LABEL } from "@flotilla/units/internal";
 import { unitStatus } from "../../agent/host/unit-status.js";
 import { isConfined } from "../../state/capabilities/confined.js";
+import { hasDistantMachine } from "../../state/membership/distant.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
+import type { Contributed } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { JOIN_GUARDS, membershipFeature } from "../membership/index.js";
 import { NETWORK_CHECKS, type Projects, projectsFeature } from "../projects/index.js";
@@ -23,6 +25,7 @@ import { arePortsTakenOver } from "./pauses.js";
 import { NETWORK_KINDS } from "./records.js";
 import { requireNetworks } from "./require-networks.js";
 import { loopbackResolver } from "./resolvers.js";
+import { ROUTED_PORTS, type RoutedPort } from "./routed-ports.js";
 import { networkRoutes } from "./routes.js";
 import { networkSettings } from "./settings.js";
 import { leasedNetworks } from "./subnets/endpoints.js";
@@ -37,6 +40,7 @@ import { tunnelMachines } from "./tunnel-choice.js";
 export {
   type Attachment,
   hasOtherReplica,
+  isInOwnSubnet,
   liveAttachments,
   type NetworkView,
 } from "./attachments.js";
@@ -50,12 +54,14 @@ export { usedNetworks } from "./subnets/known-subnets.js";
 export { namedNetworks } from "./subnets/routes.js";
 export { derivedNames, isUnitAddressKey, unitAddresses } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
-export { requireNetworks };
+export { ROUTED_PORTS, type RoutedPort, requireNetworks };
 
 /** The services that the network offers to other features. */
 export interface Network extends Feature {
   /** The machine's container network. Undefined if it is off or unavailable. */
   readonly machine: MachineNetwork | undefined;
+  /** Lists the ports of this machine that distant machines may reach. */
+  routedPorts(): readonly RoutedPort[];
 }
 
 interface Needs {
@@ -72,7 +78,11 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
   open: openNetwork,
 };
 
-async function openNetwork(context: FeatureContext, { projects }: Needs): Promise<Network> {
+async function openNetwork(
+  context: FeatureContext,
+  { projects }: Needs,
+  contributed: Contributed,
+): Promise<Network> {
   const { config, directory, store, keys, view, models, planner, machineId } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
@@ -85,8 +95,12 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
     log.warn(messageOf(unavailable));
   }
   const stateDirectory = join(directory.path, "network");
+  const portSources = contributed.to(ROUTED_PORTS);
+  const routedPorts = (): RoutedPort[] =>
+    hasDistantMachine(view) ? portSources.flatMap((list) => list()) : [];
   const network =
-    lock && new MachineNetwork({ config, store, keys, view, machineId, stateDirectory, log });
+    lock &&
+    new MachineNetwork({ config, store, keys, view, machineId, stateDirectory, routedPorts, log });
   const refreshRoutes = routeRefresher(context, network);
   const tables = network && new FullTables(commandRunner());
   const decider = { machineId, config };
@@ -99,6 +113,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
 
   return {
     machine: network,
+    routedPorts,
     capabilities: network ? ["network", ...network.parents] : [],
     contributions: [
       joinGuard,

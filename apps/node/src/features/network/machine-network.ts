@@ -66,6 +66,7 @@ export class MachineNetwork {
       stateDirectory,
       log,
       attachments,
+      routedPorts: options.routedPorts,
       onChange: () => this.#notify(),
       onBatch: () => {
         for (const listener of this.#batchListeners) listener();

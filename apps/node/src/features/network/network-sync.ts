@@ -24,6 +24,7 @@ import {
   type RecordTarget,
   storedAttachments,
 } from "./record-publisher.js";
+import type { RoutedPort } from "./routed-ports.js";
 import { KnownSubnets } from "./subnets/known-subnets.js";
 import { CHOOSE_VXLAN, INSTALL_WIREGUARD } from "./tunnel-choice.js";
 import { TunnelHealth } from "./tunnel-health.js";
@@ -34,6 +35,7 @@ export interface NetworkSyncOptions extends RecordTarget {
   /** For the network's own files. */
   readonly stateDirectory: string;
   readonly attachments: LocalAttachments;
+  readonly routedPorts: () => readonly RoutedPort[];
   /** Called when `failure` or the unreachable machines may have changed. */
   readonly onChange: () => void;
   /** Called for each batch of changes to the cluster's network records. */
@@ -76,6 +78,8 @@ export class NetworkSync {
   #storeEndpoints: HostState["protectedEndpoints"] = [];
   /** The known subnets at the last pass. */
   #passedSubnets: readonly string[] = [];
+  /** The routed ports at the last pass. */
+  #passedPorts: readonly RoutedPort[] = [];
   #gateway: string | undefined;
   #retry: NodeJS.Timeout | undefined;
   #startFailure: unknown;
@@ -256,7 +260,11 @@ export class NetworkSync {
     }
     this.#host = host;
     this.#kernel = kernel;
-    view.onChange(() => this.#batches.viewChanged());
+    view.onChange(() => {
+      this.#batches.viewChanged();
+      if (isDeepStrictEqual(this.#passedPorts, this.#options.routedPorts())) return;
+      this.#batches.request({ isUrgent: true });
+    });
     this.#batches.viewChanged();
     this.#options.onChange();
     return { host, kernel };
@@ -288,7 +296,9 @@ export class NetworkSync {
   #desired(): HostState | undefined {
     const { view, machineId, config, attachments } = this.#options;
     this.#passedSubnets = this.#knownSubnets.list();
+    this.#passedPorts = this.#options.routedPorts();
     return hostStateOf(view, {
+      routedPorts: this.#passedPorts,
       machineId,
       mtu: config["network-mtu"] === "auto" ? undefined : Number(config["network-mtu"]),
       pathMtus: this.tunnel.pathMtus,

@@ -1,6 +1,7 @@
 import type { NetworkInfo, NetworkMachine } from "@flotilla/client";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
+import { outsideAddressOf } from "../../state/membership/distant.js";
 import type { Ownership } from "../projects/index.js";
 import { liveAttachments, type NetworkView } from "./attachments.js";
 import { servicesOf } from "./host-state.js";
@@ -37,7 +38,7 @@ function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): Netwo
       machine,
       ...(name !== undefined && { name }),
       ...(subnet !== undefined && { subnet }),
-      endpoint: value.endpoint,
+      endpoint: outsideAddressOf(view, machine) ?? value.endpoint,
       state: view.machines.has(machine) ? reach : "down",
       ...(wireguard && { wireguard }),
     };

@@ -1,6 +1,7 @@
 import { shellWord } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { hostDataOf } from "../../state/data/local-data.js";
+import { selects } from "../../state/placement/belongs-on.js";
 import { allowsMachine } from "../../state/placement/cluster-state.js";
 import { volumesOf } from "../../state/placement/ties.js";
 import { withContainers } from "../../state/units/pods.js";
@@ -46,7 +47,7 @@ function keepsHome(model: UnitModel, content: string, machine: string, view: Clu
 /** The present file may rule out the target, so the move needs --force. */
 function howToMove(model: UnitModel, content: string, from: string, view: ClusterView): string {
   const machines = [...view.machines.values()].map(({ value }) => value);
-  const target = machines.find((machine) => allowsMachine(model, machine))?.name;
+  const target = machines.find((machine) => selects(model, machine))?.name;
   if (target === undefined) return "it allows no machine that is up; correct the placement";
 
   const unit = shellWord(model.name.name);

@@ -52,6 +52,8 @@ const schemas = {
     /** Set through the API, not by the machine: see {@link OverrideRecord}. */
     availability: v.exactOptional(AvailabilitySchema),
     atOnce: v.exactOptional(v.number()),
+    /** Set by the view, for a machine that has joined through the underlay: the keys of an admin's labels. */
+    distant: v.exactOptional(fields({ labels: v.array(v.string()) })),
     /** `low`: garbage is collected at once. `full`: new units also avoid the machine. */
     disk: v.exactOptional(v.string()),
     /** The total that units may request, in millicores, bytes and tasks. */

@@ -1,6 +1,6 @@
 import type { Peer } from "@flotilla/network";
 import { containerPath, type UnderlayRole } from "@flotilla/network/internal";
-import type { Records } from "../records.js";
+import type { MachineRecord, Records } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { isTrial } from "./trial.js";
 
@@ -40,4 +40,20 @@ export function containerPathBetween(view: View, a: string, b: string): Peer["un
   const invited = [...view.records.underlayLink.keys()];
   const hasExposed = invited.some((id) => underlayRole(view, id) === "exposed");
   return containerPath(underlayRole(view, a), underlayRole(view, b), hasExposed);
+}
+
+/** Lists the machines that are up and may get work or data that has not asked for them. */
+export function nearMachines({ machines }: Pick<ClusterView, "machines">): MachineRecord[] {
+  return [...machines.values()].flatMap(({ value }) => (value.distant ? [] : value));
+}
+
+/** Tells whether the cluster has a distant machine, up or down. */
+export function hasDistantMachine({ records }: View): boolean {
+  return records.member.values().some(({ value }) => value.distant !== undefined && !value.removed);
+}
+
+/** Returns the address at which clients reach a distant machine. Its address in the cluster is of no use to them. */
+export function outsideAddressOf(view: View, machineId: string): string | undefined {
+  const link = underlayLinkOf(view, machineId);
+  return link?.endpoint ?? link?.localEndpoint;
 }

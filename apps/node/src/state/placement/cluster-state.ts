@@ -25,6 +25,8 @@ import { rulingTimer, withTimerRules } from "./timer-rules.js";
 const NAME_FACT = "flotilla.name";
 /** Spread= with this key distributes instances over machines. Rebalance=yes implies it. */
 const MACHINE_FACT = "flotilla.machine";
+/** The unit of ingress requires this key. */
+const INGRESS_FACT = "flotilla.ingress";
 
 /**
  * Converts the view to the scheduler's input. Templates and units that do not parse are left out.
@@ -54,7 +56,11 @@ export function machineOf(record: MachineRecord): Machine {
   const { id, schedulable, capacity, availability: asked = "active" } = record;
   const availability = schedulable ? asked : "leaving";
   const avoided = record.disk === "full" && { avoided: true };
-  return { id, metadata, availability, ...(capacity && { capacity }), ...avoided };
+  // A distant machine gets only the units that ask for it. Its own labels do not count for that.
+  const reserved = record.distant && {
+    reservedFor: [NAME_FACT, MACHINE_FACT, INGRESS_FACT, ...record.distant.labels],
+  };
+  return { id, metadata, availability, ...(capacity && { capacity }), ...avoided, ...reserved };
 }
 
 /** Tells whether a file's Machine=, MachineID= and MachineMetadata= allow a machine. */
@@ -210,7 +216,11 @@ function underTimer(
   return withTimerRules(job, { ...placement, name, fleet });
 }
 
-function onNamedMachines(fleet: UnitModel["fleet"], names?: readonly string[]): UnitModel["fleet"] {
+/** Adds Machine= to a unit's rules, as a requirement on metadata. */
+export function onNamedMachines(
+  fleet: UnitModel["fleet"],
+  names?: readonly string[],
+): UnitModel["fleet"] {
   if (names === undefined) return fleet;
   return { ...fleet, machineMetadata: new Map([...fleet.machineMetadata, [NAME_FACT, names]]) };
 }

@@ -1,4 +1,5 @@
 import type { RegistryKeys } from "../keys.js";
+import { belongsOn } from "../placement/belongs-on.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnitModels } from "./unit-models.js";
 
@@ -30,13 +31,13 @@ export class ContainerStores {
     return stores;
   }
 
-  /** Whether a unit with this store is scheduled to the machine, or is global. */
+  /** Whether a unit with this store belongs on the machine. */
   isUsedOn(view: ClusterView, store: string, machine: string): boolean {
     return [...this.byUnit(view)].some(([unit, name]) => {
       if (name !== store) return false;
       const file = view.units.get(unit)?.value;
-      const isGlobal = file !== undefined && this.#models.get(unit, file).model?.fleet.global;
-      return isGlobal || view.schedule.get(unit)?.value.machine === machine;
+      const model = file && this.#models.get(unit, file).model;
+      return model !== undefined && belongsOn(model, machine, view);
     });
   }
 }

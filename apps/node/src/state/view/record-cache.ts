@@ -3,6 +3,7 @@ import type { Compare, KeyValuePair } from "@flotilla/kv";
 import { type RegistryKeys, splitKey } from "../keys.js";
 import { type Records, textOf } from "../records.js";
 import { ConcernedMachines } from "./concerned-machines.js";
+import { effectiveMachine } from "./effective-machine.js";
 import type { Lookup, UnreadableRecord } from "./lookup.js";
 import { RecordDecoder } from "./record-decoder.js";
 import { ViewChanges } from "./view-changes.js";
@@ -29,8 +30,8 @@ export class RecordCache {
   readonly desired: Map<string, Versioned<Records["desired"]>>;
   readonly schedule: Map<string, Versioned<Records["schedule"]>>;
   /**
-   * Machine records with their overrides applied. The revisions are those of the machine's own
-   * record.
+   * Machine records as {@link effectiveMachine} completes them. The revisions are those of the machine's
+   * own record.
    */
   readonly machines: Map<string, Versioned<Records["machine"]>> = new Map();
   readonly overrides: Map<string, Versioned<Records["override"]>>;
@@ -191,7 +192,7 @@ export class RecordCache {
       if (kind === "schedule") this.#index(id, false);
       remember<unknown>(this.records[kind], id, record);
       if (kind === "schedule") this.#index(id, true);
-      if (kind === "machine" || kind === "override") this.#updateMachine(id);
+      if (kind === "machine" || kind === "override" || kind === "member") this.#updateMachine(id);
     } else if (machine !== undefined) {
       const byMachine = this.states.get(name) ?? new Map();
       remember(byMachine, machine, record);
@@ -229,15 +230,14 @@ export class RecordCache {
 
   #combine(machine: string): void {
     const own = this.records.machine.get(machine);
-    const override = this.overrides.get(machine)?.value;
-    if (own === undefined) this.machines.delete(machine);
-    else if (override === undefined) this.machines.set(machine, own);
-    else {
-      const { metadata: changed, ...rest } = override;
-      const all = Object.entries({ ...own.value.metadata, ...changed });
-      const metadata = Object.fromEntries(all.filter(([, value]) => value !== ""));
-      this.machines.set(machine, { ...own, value: { ...own.value, ...rest, metadata } });
+    if (own === undefined) {
+      this.machines.delete(machine);
+      return;
     }
+    const override = this.overrides.get(machine)?.value;
+    const member = this.records.member.get(machine)?.value;
+    const value = effectiveMachine(own.value, override, member);
+    this.machines.set(machine, value === own.value ? own : { ...own, value });
   }
 
   #split(key: Uint8Array): readonly string[] {

@@ -18,6 +18,8 @@ export interface UnseenChanges {
 /** A follower with more unseen names than this reads the whole view again. */
 const NAMES_MAX = 200_000;
 
+const MACHINE_FOLDERS: ReadonlySet<string> = new Set(["machines", "overrides", "members"]);
+
 /**
  * Collects a view's changes until they are taken. Each name is kept once, however often it changes.
  * A follower that has to read everything, such as a controller that has never led, keeps none.
@@ -56,7 +58,7 @@ export class ViewChanges {
     if (this.#everything) return;
     if (replans === "unit") this.#units.add(name.split("/", 1)[0] ?? name);
     else if (replans === "tied") this.#ties = true;
-    else if (folder === "machines" || folder === "overrides") this.#machines.add(name);
+    else if (MACHINE_FOLDERS.has(folder)) this.#machines.add(name);
     else if (folder === "schedule") this.#schedule.add(name);
     else if (folder === "states") this.#states.add(name);
   }

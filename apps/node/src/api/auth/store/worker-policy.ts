@@ -1,7 +1,9 @@
 import { instanceKey, instanceLabel, servicePrefix } from "@flotilla/discovery";
 import type { AccessPolicy, AppliedState, KeyRange } from "@flotilla/kv";
+import type { UnitModel } from "@flotilla/units";
 import { splitKey } from "../../../state/keys.js";
 import type { RecordKind, WorkerWrite } from "../../../state/kinds/kind.js";
+import { belongsOn } from "../../../state/placement/belongs-on.js";
 import { decodeAs, decodeRecord, type Records } from "../../../state/records.js";
 import { fileOn } from "../../../state/rollouts/file-on.js";
 import { ContainerStores, storesPrefix } from "../../../state/units/container-stores.js";
@@ -133,12 +135,18 @@ class WorkerWrites {
     const view = this.#context.view();
     const file = view && fileOn(view, unit, this.#id);
     const model = file && models.get(unit, file).model;
-    const isHere = model?.fleet.global || this.#runs(unit);
+    const isHere = this.#hosts(unit, model);
     const [record, stored] = [value, this.#state.get(key)].map(
       (bytes) => bytes && decodeAs(kind, bytes),
     );
     const write = { record, stored, model: isHere ? model : undefined, content: file?.content };
     return record === undefined ? undefined : (write as WorkerWrite<never>);
+  }
+
+  /** The store's own schedule is newer than the view's. */
+  #hosts(unit: string, model: UnitModel | undefined): boolean {
+    const view = this.#context.view();
+    return view && model?.fleet.global ? belongsOn(model, this.#id, view) : this.#runs(unit);
   }
 
   #runs(unit: string): boolean {
@@ -174,7 +182,7 @@ class WorkerWrites {
     const file = view && fileOn(view, unit, this.#id);
     const model = file && models.get(unit, file).model;
     const service = model?.flotilla.service;
-    if (service === undefined || !(model?.fleet.global || this.#runs(unit))) return false;
+    if (service === undefined || !this.#hosts(unit, model)) return false;
     return key === instanceKey(service, `${unit}@${this.#id.slice(0, 8)}`, domain);
   }
 }

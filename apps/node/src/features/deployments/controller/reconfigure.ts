@@ -20,6 +20,8 @@ import type { Outcome, StepRun } from "./step-run.js";
 const PROXIES_MS = 10_000;
 /** After this long, a deployment fails if a proxy has not loaded a protected route. */
 const PROTECTION_MS = 30_000;
+/** The longest part of that wait which the lease of a distant machine can add. */
+const DISTANT_LEASE_MS_MAX = 120_000;
 
 /**
  * Gives a template and its instances, or a global unit, the program's file. It fails rather than replace a
@@ -67,7 +69,12 @@ export function awaitReconfigured(unit: string, run: StepRun): Outcome {
   const model = file && models.get(unit, file).model;
   const outdated = model && hasProtectedRoute(model) ? effects.outdatedProxies() : [];
   if (outdated.length > 0) {
-    const isOverdue = nowMs - memory.sinceMs > PROTECTION_MS;
+    // A distant machine whose line is down counts as up until its lease expires.
+    const leasesMs = outdated.map((id) => {
+      const { distant, ttlSeconds = 0 } = view.machines.get(id)?.value ?? {};
+      return distant ? Math.min(ttlSeconds * 1_000, DISTANT_LEASE_MS_MAX) : 0;
+    });
+    const isOverdue = nowMs - memory.sinceMs > PROTECTION_MS + Math.max(...leasesMs);
     return isOverdue ? protectionNotLoaded(outdated, run) : { type: "wait" };
   }
 

@@ -1,6 +1,7 @@
 import type { DockerDetails } from "@flotilla/client/internal/docker";
 import { containerHostName } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
+import { belongsOn } from "../../../state/placement/belongs-on.js";
 import { fileOn } from "../../../state/rollouts/file-on.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
 import type { FeatureContext } from "../../feature.js";
@@ -89,7 +90,7 @@ export function clientOn(
   const model = stored && models.get(unit, stored).model;
   if (stored === undefined || model === undefined) return undefined;
 
-  const isThere = model.fleet.global || view.schedule.get(unit)?.value.machine === machine;
+  const isThere = belongsOn(model, machine, view);
   const file = { ...stored, model };
   const access = accessOf(file, settingOf(view), machine);
   if (!isThere || access === undefined || access === "host") return undefined;

@@ -2,6 +2,7 @@ import { readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { selects } from "../../../state/placement/belongs-on.js";
 import type { MachineRecord } from "../../../state/records.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { UnitResolver } from "../../../state/units/unit-resolver.js";
@@ -97,7 +98,8 @@ async function askMachines(
   const machines = [...options.view.machines.values()]
     .map(({ value }) => value)
     .filter(({ id }) => id.startsWith(machineId ?? ""))
-    .filter(({ name }) => named.length === 0 || named.includes(name));
+    .filter(({ name }) => named.length === 0 || named.includes(name))
+    .filter((machine) => machine.distant === undefined || selects(model, machine));
   const answers = await Promise.all(
     machines.map((machine) => runsDockerOn(machine, content, options)),
   );

@@ -1,7 +1,7 @@
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Catalog } from "../catalog.js";
 import { imageUsers } from "../pins.js";
-import { COPIES } from "../replicas.js";
+import { COPIES, keepsCopies } from "../replicas.js";
 
 /**
  * Returns the images that a machine holds although none of its units needs them and enough other
@@ -18,7 +18,7 @@ export function surplusCopies(
   const architecture = machines.get(machineId)?.value.architecture;
   const isKeeper = (id: string): boolean => {
     const machine = machines.get(id)?.value;
-    const isStaying = machine?.availability !== "draining";
+    const isStaying = machine !== undefined && keepsCopies(machine);
     return id !== machineId && isStaying && machine?.architecture === architecture;
   };
   const copies = catalog.ownCopies().flatMap((digest): [string, string[]][] => {

@@ -19,7 +19,8 @@ it("closes a blob if the peer has gone before it was opened", async () => {
   writeFileSync(blob, "layer");
 
   const sending = callAfterDisconnect(
-    (router) => imagePeerRoutes(router, { local: { blobPath: () => blob } }),
+    (router) =>
+      imagePeerRoutes(router, { local: { blobPath: () => blob }, access: { check() {} } }),
     "GET /flotilla/v1/local/images/blobs/:digest",
     { digest: `sha256:${"0".repeat(64)}` },
   );

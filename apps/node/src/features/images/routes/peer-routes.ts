@@ -7,6 +7,7 @@ import { numberOption } from "../../../api/query.js";
 import { type Call, inTime, type Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
+import type { DistantAccess } from "../distant-access.js";
 import type { JobOptions } from "../jobs.js";
 import type { LocalImages } from "../local-images.js";
 import type { MachineHandlers, MachineJobs, RunOnMachine } from "../machine-jobs.js";
@@ -21,6 +22,7 @@ export interface PeerOptions {
   readonly peers: Peers;
   readonly local: LocalImages;
   readonly handlers: MachineHandlers;
+  readonly access: DistantAccess;
 }
 
 /** A job for another machine, which first catches up with the sender's view. */
@@ -36,9 +38,9 @@ const CHUNK_BYTES = 256 * 1024;
 
 /** Adds the routes that other machines, and this machine's image service, call. */
 export function imagePeerRoutes(router: Router, options: PeerOptions): void {
-  const { view, peers, local, handlers } = options;
+  const { view, peers, handlers, access } = options;
   router
-    .on("GET /flotilla/v1/local/images/blobs/:digest", (call) => sendBlob(call, local), {
+    .on("GET /flotilla/v1/local/images/blobs/:digest", (call) => sendBlob(call, options), {
       workers: true,
     })
     .on("GET /flotilla/v1/local/images/relay/:machine/:digest", async (call) => {
@@ -57,6 +59,7 @@ export function imagePeerRoutes(router: Router, options: PeerOptions): void {
           if (!view.records.image.has(digest) && !imageUsers(view).has(digest)) {
             throw new NodeError("not-found", `the cluster has no image ${displayName(digest)}`);
           }
+          await access.check(call.caller.machineId, digest);
           return handlers.hold({ digest }, job);
         }),
       { workers: true },
@@ -75,7 +78,20 @@ export function imagePeerRoutes(router: Router, options: PeerOptions): void {
 }
 
 /** Returns a function that runs a job on this or another machine. */
-export function machineRunner({ view, machineId, peers, handlers }: PeerOptions): RunOnMachine {
+export function machineRunner(options: PeerOptions): RunOnMachine {
+  const run = ungrantedRunner(options);
+  return (machine, type, body, job) => {
+    const work = () => run(machine, type, body, job);
+    if (type !== "hold") return work();
+    return options.access.whileGranted(
+      machine,
+      (body as MachineJobs["hold"]["takes"]).digest,
+      work,
+    );
+  };
+}
+
+function ungrantedRunner({ view, machineId, peers, handlers }: PeerOptions): RunOnMachine {
   return async (machine, type, body, { signal, upload, onProgress }) => {
     if (machine === machineId) return handlers[type](body, { signal, upload, onProgress });
     const response = await peers.open(machine, {
@@ -108,8 +124,9 @@ function digestOf({ parameters }: Call): string {
   throw new NodeError("bad-request", `invalid digest ${JSON.stringify(digest)}`);
 }
 
-async function sendBlob(call: Call, local: LocalImages): Promise<void> {
+async function sendBlob(call: Call, { local, access }: PeerOptions): Promise<void> {
   const digest = digestOf(call);
+  await access.check(call.caller.machineId, digest);
   const start = numberOption(call.query, "offset") ?? 0;
   // `pipeline` leaves the file open if the peer has gone, and Node exits when it collects such a file.
   await using file = await open(local.blobPath(digest)).catch((error: NodeJS.ErrnoException) => {

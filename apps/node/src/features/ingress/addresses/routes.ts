@@ -6,6 +6,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { upMachinesWith } from "../../../state/capabilities/queries.js";
+import { outsideAddressOf } from "../../../state/membership/distant.js";
 import { downMachines } from "../../../state/membership/roster.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { changeRecord, withChange } from "../../../state/writes/settings.js";
@@ -113,7 +114,9 @@ async function checkFree(
     throw refusal(address, cause, "remove one with flotilla ingress address rm");
   }
   const hint = "use an address that no host has, outside the range of DHCP";
-  const owner = [...view.machines.values()].find(({ value }) => value.ip === address);
+  const owner = [...view.machines.values()].find(({ value }) =>
+    [value.ip, outsideAddressOf(view, value.id)].includes(address),
+  );
   if (owner !== undefined) throw refusal(address, `machine ${owner.value.name} has it`, hint);
   // A provider's network may answer for every address, and the last holder may still have it.
   if (settings.command !== undefined || holderOf(view, address) !== undefined) return;

@@ -12,7 +12,7 @@ import type { ClusterRoutes } from "../cluster-routes.js";
 import { claimsAddress, splitAddress } from "./listen-address.js";
 
 /** The options by which a file chooses its machines. */
-const PLACEMENT_RULES: readonly string[] = ["MachineID", "MachineMetadata"];
+const PLACEMENT_RULES: readonly string[] = ["MachineID", "MachineMetadata", "Reserved"];
 
 /** Refuses a unit that publishes a port which ingress has on a machine that the unit may run on. */
 export function checkPublishedPorts(

@@ -27,6 +27,7 @@ import { planAddresses } from "../subnets/plan-addresses.js";
 import { chooseTunnel, type Decider, tunnelMachines } from "../tunnel-choice.js";
 import { declaredNames, unitAddressKey, wantedUnitAddresses } from "../unit-addresses.js";
 import { type Leases, planLeases } from "./plan-leases.js";
+import { unfoundedAttachments } from "./unfounded-attachments.js";
 
 /** The parts of the daemon that {@link NetworkController} uses. */
 export interface NetworkControllerOptions {
@@ -73,12 +74,13 @@ export class NetworkController implements Controller {
     if (!view.canReadAll("networkSettings", "networkAddress", "subnet")) return;
     this.#readUnits();
     const slowMachines = planner.slowMachines();
-    const revision = [networkRevision(view), ...slowMachines].join();
+    const unfounded = unfoundedAttachments(view, this.#options.models);
+    const revision = [networkRevision(view), ...slowMachines, ...unfounded].join();
     if (revision === this.#settled) return;
     const writesMax = Math.min(WRITES_MAX, txnOpsMax(store) - 1);
     const leases = [...this.#leaseWrites(), ...this.#addressWrites()].slice(0, writesMax);
     // Each deletion has a condition, and the leadership takes two more.
-    const stale = this.#staleRecords(slowMachines).slice(
+    const stale = this.#staleRecords(slowMachines, unfounded).slice(
       0,
       Math.max(0, writesMax - leases.length - 1),
     );
@@ -192,10 +194,13 @@ export class NetworkController implements Controller {
   }
 
   /**
-   * Lists the records of absent machines. A slow machine keeps its attachments, or it would have to
+   * Lists the records of absent machines, and `unfounded`. A slow machine keeps its attachments, or it would have to
    * publish them again on its return.
    */
-  #staleRecords(slowMachines: readonly string[]): { key: string; machine: string }[] {
+  #staleRecords(
+    slowMachines: readonly string[],
+    unfounded: readonly string[],
+  ): { key: string; machine: string }[] {
     const { keys, view } = this.#options;
     const peers = [...view.records.networkPeer.keys()].filter((id) => this.#isRemoved(id));
     const attachments = [...view.records.attachment.keys()].filter((key) => {
@@ -204,7 +209,7 @@ export class NetworkController implements Controller {
     });
     return [
       ...peers.map((id) => ({ key: keys.of("networkPeer", id), machine: id })),
-      ...attachments.map((name) => ({
+      ...[...new Set([...attachments, ...unfounded])].map((name) => ({
         key: keys.of("attachment", name),
         machine: machineOfAttachment(name),
       })),

@@ -3,6 +3,7 @@ import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { commit } from "../../../engine/commit.js";
 import type { RegistryKeys } from "../../../state/keys.js";
+import { isDistant } from "../../../state/membership/distant.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
 import { modelOf, volumesOf } from "../../../state/placement/ties.js";
@@ -56,6 +57,17 @@ function lacksCopies(view: ClusterView): boolean {
   return view
     .unreadableRecords()
     .some(({ kind }) => kind === "volumeCopy" || kind === "writtenUpload");
+}
+
+/** A distant machine must not attract a unit by reporting its data, so its copies count only if it has the unit. */
+function mayTie<Copy extends { readonly machine: string }>(
+  copies: readonly Copy[],
+  machinesOfUnit: readonly (string | undefined)[],
+  view: ClusterView,
+): Copy[] {
+  return copies.filter(
+    ({ machine }) => !isDistant(view, machine) || machinesOfUnit.includes(machine),
+  );
 }
 
 /**
@@ -183,8 +195,8 @@ export class Binder {
     const uploads = writtenUploads(view).filter((copy) =>
       model === undefined ? copy.unit === unit : destinationOf(copy, model),
     );
-    const copies = [...volumes, ...uploads];
     const placed = view.schedule.get(pod ?? unit)?.value.machine;
+    const copies = mayTie([...volumes, ...uploads], [placed, recorded?.machine], view);
     const machine = anonymousHome({ copies, recorded, placed, isGone: model === undefined }, view);
     if (machine === undefined) return undefined;
     const upload = volumes.length === 0;
@@ -204,7 +216,8 @@ export class Binder {
     if (volumes.length === 0 && !isNewlySticky) return;
     if (activeMove(view, { units: [unit], volumes }) !== undefined) return;
     // Data without a record is from an earlier cluster, or newer than a restored store.
-    const found = keptCopies(view).filter(({ name }) => volumes.includes(name));
+    const reported = keptCopies(view).filter(({ name }) => volumes.includes(name));
+    const found = mayTie(reported, [placed], view);
     const home = found[0]?.machine ?? this.#choose(model, placed);
     // The next plan takes the unit off a machine that is down, unless other data ties it there.
     if (found.length === 0 && !isNewlySticky && !view.machines.has(home)) return;

@@ -7,7 +7,7 @@ import { withHostPathSharers } from "./host-path-sharers.js";
 
 /** Tells whether a refusal for this option is one that no change of other units can lift. */
 export function isPermanentRefusal(option: string): boolean {
-  return option === "MachineID" || option === "MachineMetadata";
+  return option === "MachineID" || option === "MachineMetadata" || option === "Reserved";
 }
 
 /**
@@ -32,7 +32,7 @@ export function chooseHome(
   const { group, preferred } = withHostPathSharers(view, tied, all, users, coming);
   const shared = homeOfGroup(view, group);
   if (placed !== undefined && group.units.length === 1 && preferred.length === 0) return placed;
-  const open = volumeMachines(view);
+  const open = volumeMachines(view, "near");
   const wanted = [shared, ...preferred.filter((one) => open.includes(one)), placed];
   if (group.units.length === 0) wanted.push(...homesOfSameName(view, start.volumes[0] ?? "", open));
   const refusals = (units: readonly string[], counts: (option: string) => boolean) =>
@@ -44,7 +44,9 @@ export function chooseHome(
     );
   // A machine that lacks a port or memory now is the last resort.
   const busy = refusals(tied.units, () => true);
-  const candidates = [...wanted, ...open.filter((one) => !busy.has(one)), ...open];
+  // The scheduler refuses a distant machine unless the units ask for it.
+  const distant = group.units.length === 0 ? [] : volumeMachines(view, "distant");
+  const candidates = [...wanted, ...open.filter((one) => !busy.has(one)), ...open, ...distant];
   const suiting = ({ units }: DataGroup): string | undefined => {
     const refused = refusals(units, isPermanentRefusal);
     return candidates.find((machine) => machine !== undefined && !refused.has(machine));
@@ -76,13 +78,14 @@ function homesOfSameName(view: ClusterView, name: string, open: readonly string[
 }
 
 /** Returns the machines that accept new volumes, those with the fewest first. */
-function volumeMachines(view: ClusterView): string[] {
+function volumeMachines(view: ClusterView, place: "near" | "distant"): string[] {
   const counts = new Map<string, number>();
   for (const { value } of view.records.volume.values()) {
     counts.set(value.machine, (counts.get(value.machine) ?? 0) + 1);
   }
   return [...view.machines.values()]
     .map(({ value }) => value)
+    .filter(({ distant }) => (distant ? "distant" : "near") === place)
     .filter(({ schedulable, availability = "active" }) => schedulable && availability === "active")
     .map(({ id }) => id)
     .sort((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0) || a.localeCompare(b));

@@ -27,7 +27,11 @@ type MovedVolume = VolumeMove["volumes"][number];
 const WRITES_MAX = 100;
 
 /** A request to move. `id` selects the target's orphaned copy of the first volume, and rules out `copy`. */
-export type MoveOptions = Omit<PostMove, "machine"> & { readonly id?: string | undefined };
+export type MoveOptions = Omit<PostMove, "machine"> & {
+  readonly id?: string | undefined;
+  /** A user has named the target, so it may be a distant machine that the units do not select. */
+  readonly isChosen?: boolean;
+};
 
 /**
  * Plans the move of some units or volumes, with everything that has to stay with them. Without `copy`,
@@ -52,13 +56,13 @@ function planGroupMove(
   start: DataGroup,
   group: DataGroup,
   to: string,
-  { id: wanted, copy = wanted === undefined, force = !copy }: MoveOptions,
+  { id: wanted, copy = wanted === undefined, force = !copy, isChosen = false }: MoveOptions,
 ): VolumeMove {
   const { view } = known;
   const all = allModels(known);
   const members = all.filter(({ name }) => group.units.includes(name.name));
   if (!force) {
-    checkTarget(known, group, to);
+    checkTarget(known, group, to, isChosen);
     refuseLeavingUploads(known, group, to);
   }
   const copies = keptCopies(view);
@@ -173,10 +177,15 @@ function instantOf({ replacedAt, base }: VolumeCopy): number | string | undefine
 }
 
 /** Throws unless all unfinished units of a group could run on a machine, with all their data. */
-export function checkTarget(known: MoveKnown, group: DataGroup, to: string): void {
+export function checkTarget(
+  known: MoveKnown,
+  group: DataGroup,
+  to: string,
+  isChosen = false,
+): void {
   const target = nameOfMachine(known.view, to);
   for (const unit of group.units) {
-    const { refusals, left } = obstaclesOn(known, unit, group, to);
+    const { refusals, left } = obstaclesOn(known, unit, group, to, isChosen);
     if (refusals.length > 0) {
       const hint = "choose another machine, or use --force and change the unit afterwards";
       throw conflict(`${unit} cannot run on ${target}: ${refusals.join("; ")}`, hint);
@@ -242,6 +251,7 @@ export function obstaclesOn(
   unit: string,
   group: DataGroup,
   to: string,
+  isChosen = false,
 ): { readonly refusals: readonly string[]; readonly left: readonly string[] } {
   if (group.finished?.includes(unit)) return { refusals: [], left: [] };
   const model = modelOf(unit, view, models);
@@ -258,6 +268,7 @@ export function obstaclesOn(
   };
   const refusals = (verdict?.refusals ?? [])
     .filter(({ option }) => option !== "MachineID" && option !== "Failures")
+    .filter(({ option }) => option !== "Reserved" || !isChosen)
     .filter(({ option }) => option !== "MachineOf" || machineOf.some(staysBehind))
     .map(({ reason }) => reason);
   if (!to.startsWith(machineId ?? "")) refusals.push(`it has MachineID=${machineId}`);

@@ -100,7 +100,7 @@ function move(
 ): Promise<MoveResult> {
   const to = targetMachine(context, request.machine);
   const plan = (): VolumeMove => {
-    const planned = attempt(() => planMove(context, start, to, request));
+    const planned = attempt(() => planMove(context, start, to, { ...request, isChosen: true }));
     if (!NodeError.is(planned)) {
       if (request.copy !== false && !request.force) refuseStranding(context, planned);
       return planned;
