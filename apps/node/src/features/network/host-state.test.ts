@@ -25,6 +25,7 @@ function stateWith(attachments: object, unreachable: string[] = [], knownSubnets
       networkPeer: recordsOf({ b: { ...peer, addresses: ["198.51.100.2"], controlPorts: [2379] } }),
       member: recordsOf({}),
       trial: recordsOf({}),
+      underlayLink: recordsOf({}),
       attachment: recordsOf(attachments),
       serviceAddress: recordsOf({ "n/db": { address: "10.210.240.1" } }),
     },
