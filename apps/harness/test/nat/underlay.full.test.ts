@@ -40,10 +40,8 @@ describe.skipIf(!canRunSites)("the underlay", () => {
     await seesPaths(server, "rented up");
     expect(shellIn(server.host, "ip -brief link")).not.toContain("flotilla-wg");
 
-    const changedAt = performance.now();
     const publicIp = home.changeAddress();
     await reaches(rented, server);
-    console.log(`healed after ${Math.round(performance.now() - changedAt)} ms`);
     await waitFor("the new endpoint", async () => {
       const [path] = await rented.api.membership.underlayPaths();
       return path.endpoint?.startsWith(`${publicIp}:`);
@@ -141,6 +139,28 @@ describe.skipIf(!canRunSites)("the underlay", () => {
     await seesPaths(later, "cabin via rented", "rented up");
     await reaches(rented, later);
     await reaches(cabin, later);
+  }, 900_000);
+
+  it("follows a manager's new address after the set-up is repeated", async () => {
+    const sites = await Sites.create();
+    const server = await sites.boot("home", await sites.internet.addHome());
+    const rented = await sites.boot("rented");
+    await server.init();
+    const address = await sites.add(rented, rented.ip);
+
+    await server.stop();
+    const gateway = shellIn(server.host, "ip route show default").trim();
+    const link = /dev (\S+)/.exec(gateway)![1];
+    shellIn(
+      server.host,
+      `ip -4 address flush dev ${link}; ip address add 192.168.1.50/24 dev ${link}; ip route add ${gateway}`,
+    );
+    await server.init("--public-ip=192.168.1.50");
+    const again = await sites.invite(rented, rented.ip);
+    expect(again.address).toBe(address);
+    await rented.stop();
+    await rented.join(await sites.token(), `--underlay=${again.invitation}`);
+    await server.sees("voter up", "worker up");
   }, 900_000);
 
   it("names the closed port, and leaves nothing after an abandoned join", async () => {

@@ -57,7 +57,8 @@ export function planUnderlayPeers(
     return [
       "[Peer]",
       `PublicKey = ${publicKey}`,
-      `AllowedIPs = ${allowed.join(", ")}`,
+      // A peer without addresses still gets handshakes, which show when its direct path works.
+      ...allowed.map((network) => `AllowedIPs = ${network}`),
       // It keeps the NAT's mapping, and announces a new address, also while no daemon runs.
       ...(host ? [`Endpoint = ${host}:${UNDERLAY_PORT}`, "PersistentKeepalive = 10"] : []),
     ];

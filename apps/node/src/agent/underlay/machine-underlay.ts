@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import type { UnderlayPath } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
-import { NetworkError } from "@flotilla/network";
+import { Launcher, NetworkError } from "@flotilla/network";
 import {
   chooseRelays,
   HostUnderlay,
@@ -32,7 +32,9 @@ export class MachineUnderlay implements AsyncDisposable {
   readonly files: UnderlayFiles;
   /** Why the last pass failed. */
   failure: NodeError | undefined;
-  readonly #host = new HostUnderlay();
+  /** Its process starts with the first command. */
+  #launcher = new Launcher();
+  readonly #host = new HostUnderlay((command, input) => this.#launcher.run(command, input));
   readonly #answers = new Answers();
   readonly #serial = new Serial();
   readonly #onFailure: (error: NodeError) => void;
@@ -92,12 +94,15 @@ export class MachineUnderlay implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     await this.sync();
+    this.#launcher[Symbol.dispose]();
   }
 
   async #takeDown(): Promise<boolean> {
     const state = this.files.readState();
     if (state === undefined) return false;
     await this.#host.remove(state);
+    this.#launcher[Symbol.dispose]();
+    this.#launcher = new Launcher();
     clearTimeout(this.#timer);
     this.#paths = [];
     this.failure = undefined;
@@ -125,7 +130,8 @@ export class MachineUnderlay implements AsyncDisposable {
   #failed(cause: unknown): void {
     const known = NodeError.is(cause) || NetworkError.is(cause) ? cause.hint : undefined;
     const message = `cannot set up the tunnel between the sites: ${messageOf(cause)}`;
-    const error = new NodeError("failed", message, { cause, hint: known ?? NEEDS_WIREGUARD });
+    const hint = known ?? (/wireguard|not permitted/i.test(message) ? NEEDS_WIREGUARD : undefined);
+    const error = new NodeError("failed", message, { cause, ...(hint && { hint }) });
     if (message !== this.failure?.message) this.#onFailure(error);
     this.failure = error;
   }

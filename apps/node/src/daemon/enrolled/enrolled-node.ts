@@ -39,7 +39,7 @@ export class EnrolledNode implements FlotillaNode {
     this.#underlay = new MachineUnderlay(options.read()["data-dir"], ({ message, hint }) =>
       options.log.error({ hint }, message),
     );
-    this.#running = this.#run();
+    this.#running = this.#run().finally(() => this.#underlay[Symbol.asyncDispose]());
     this.failed = this.#running.then(() => new Promise<never>(() => undefined));
     this.failed.catch(() => undefined);
   }
@@ -82,13 +82,11 @@ export class EnrolledNode implements FlotillaNode {
   async drain(): Promise<void> {
     await this.#running.catch(() => undefined);
     await this.#node?.drain();
-    await this.#underlay[Symbol.asyncDispose]();
   }
 
   async handOver(): Promise<void> {
     await this.#running.catch(() => undefined);
     await this.#node?.handOver();
-    await this.#underlay[Symbol.asyncDispose]();
   }
 
   async #run(): Promise<void> {

@@ -90,7 +90,8 @@ async function removeMachine(
   if (existsSync(join(path, "network")) && (await releaseHost(id))) {
     say("Removed the container network and its firewall rules.");
   }
-  if (await new MachineUnderlay(path).takeDown()) say("Removed the tunnel to the other sites.");
+  await using underlay = new MachineUnderlay(path);
+  if (await underlay.takeDown()) say("Removed the tunnel to the other sites.");
   // A writable upload may hold what a container has written.
   await rmdir(UPLOADS_DIRECTORY).catch(
     () => existsSync(UPLOADS_DIRECTORY) && say(`Kept the uploaded files in ${UPLOADS_DIRECTORY}.`),
