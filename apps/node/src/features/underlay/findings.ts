@@ -25,13 +25,15 @@ export function underlayFindings(
   }));
 }
 
-/** Names the firewall that must admit the tunnel to a peer: that of the side which is called. */
-export function closedPort({ role, peers }: UnderlayState, id: string, own: string): string {
+/** Names the firewalls that must admit the tunnel to a peer: those of the machines that are called. */
+export function closedPort({ peers }: UnderlayState, id: string, own: string): string {
   const peer = peers.find((each) => each.id === id);
   const relay = peers.find((each) => each.id === peer?.relays[0]);
-  // Two machines behind NAT, or one and a cluster behind NAT, meet only at a relay.
-  const isRelayed = relay !== undefined && (peer?.endpoint === undefined || peer.role === role);
-  const called = isRelayed ? relay : peer;
-  const place = called?.endpoint === undefined ? own : `${called.name} (${called.endpoint})`;
+  // No machine need reach one behind NAT, so a call to it has no port to open.
+  const direct = peer?.role === "behind-nat" ? undefined : peer;
+  const called = [relay, direct].flatMap((each) =>
+    each?.endpoint === undefined ? [] : `${each.name} (${each.endpoint})`,
+  );
+  const place = called.join(" or ") || own;
   return `UDP port ${UNDERLAY_PORT} is open on ${place}, also in its provider's firewall`;
 }
