@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { GIT_LIMITS, type GitFollow } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { printableOutput } from "../../output/printable.js";
+import { printable } from "../../output/printable.js";
 import { commitText, obstacleLines } from "./text.js";
 
 const POLL_MS = 250;
@@ -29,7 +29,7 @@ export async function awaitResult({ api, note }: Context, started: GitFollow): P
     const { state, newest } = current;
     if (state === "deploying" && newest !== undefined && newest.id !== announced) {
       announced = newest.id;
-      note(`Deploying ${commitText({ id: newest.id })}`);
+      note(`Checking commit ${commitText({ id: newest.id })}`);
     }
     await sleep(POLL_MS);
     current = await api.git.get(project);
@@ -39,7 +39,7 @@ export async function awaitResult({ api, note }: Context, started: GitFollow): P
 
 /** Prints a project's state after a command. Throws CliError if its newest commit could not be deployed. */
 export async function reportResult({ output }: Context, result: GitFollow): Promise<void> {
-  const { project, state, obstacle, deployed, newest } = result;
+  const { project, state, obstacle, deployed } = result;
   if (isBusy(result)) {
     const text = `Checking ${project}. For the result, run flotilla git status ${project}\n`;
     return await output.show(result, () => text);
@@ -54,10 +54,7 @@ export async function reportResult({ output }: Context, result: GitFollow): Prom
   }
 
   await output.show(result, () => "");
-  const hasCommit = state !== "unreachable" && newest !== undefined;
-  const what = hasCommit ? `commit ${commitText({ id: newest.id })} was not deployed` : state;
-  throw new CliError(`${project}: ${what}`, {
-    details: obstacleLines(obstacle),
-    hint: obstacle.hint && printableOutput(obstacle.hint),
-  });
+  const [cause, ...details] = obstacleLines(obstacle);
+  const hint = obstacle.hint && printable(obstacle.hint);
+  throw new CliError(`${project}: ${cause}`, { details, hint });
 }

@@ -1,11 +1,12 @@
 // The texts of `flotilla git`. Subjects, branches and messages come from a repository, and are escaped.
 import type { GitCommit, GitFollow, GitObstacle } from "@flotilla/client";
 import { describeRefusal } from "@flotilla/client/internal";
-import { printable, printableOutput } from "../../output/printable.js";
+import { printable } from "../../output/printable.js";
 import type { Columns } from "../../output/rows.js";
 import { ago } from "../../output/times.js";
 
-const SHORT_ID = 8;
+/** As in the cluster's own messages. */
+const SHORT_ID = 12;
 
 /** Returns a commit's short ID, and its subject if it has one. */
 export function commitText({ id, subject }: Pick<GitCommit, "id" | "subject">): string {
@@ -54,12 +55,11 @@ The next poll then deploys it. To do so at once, run flotilla git check ${projec
 `;
 }
 
-/** Returns the lines that say why a project waits, without the hint. */
+/** Says why a project waits: in one line, and then each consequence with its own hint. */
 export function obstacleLines({ message, consequences = [] }: GitObstacle): string[] {
-  // The message may list the consequences already.
-  const unlisted = consequences.filter((one) => !message.includes(one.message));
-  const lines = [message, ...describeRefusal(unlisted).details];
-  return printableOutput(lines.join("\n")).split("\n");
+  if (consequences.length === 0) return [printable(message)];
+  const { harms, details } = describeRefusal(consequences);
+  return [`the newest commit waits, because it can ${harms}`, ...details].map(printable);
 }
 
 /** The output of `flotilla git status`. */
@@ -87,7 +87,7 @@ export function statusText(followed: GitFollow): string {
     value ? `${`${label}:`.padEnd(12)}${printable(value)}` : [],
   );
   if (obstacle !== undefined) {
-    const hint = obstacle.hint === undefined ? [] : [`hint: ${printableOutput(obstacle.hint)}`];
+    const hint = obstacle.hint === undefined ? [] : [`hint: ${printable(obstacle.hint)}`];
     lines.push(...[...obstacleLines(obstacle), ...hint].map((line) => `  ${line}`));
   }
   return `${lines.join("\n")}\n`;

@@ -96,14 +96,15 @@ function Obstacle(props: {
 }): VNode {
   const { reason, message, hint, consequences = [] } = props.obstacle;
   const { deployKey } = props.followed;
-  const unlisted = consequences.filter((one) => !message.includes(one.message));
   return (
     <div class={`note ${props.tone}`} role="status">
-      <p class="reason">{message}</p>
-      {unlisted.length > 0 && (
+      <p>{consequences.length === 0 ? message : "The newest commit waits for your consent:"}</p>
+      {consequences.length > 0 && (
         <ul class="plan">
-          {unlisted.map((one) => (
-            <li key={one.name}>{one.message}</li>
+          {consequences.map((one) => (
+            <li key={one.name}>
+              {one.message} {one.hint && <span class="muted">({one.hint})</span>}
+            </li>
           ))}
         </ul>
       )}
