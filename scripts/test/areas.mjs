@@ -53,6 +53,10 @@ export const AREAS = {
       daemonTests("claims finished ingress"),
     ],
   },
+  "following Git": {
+    sources: [features("git"), commands("git")],
+    tests: [harnessTests("git")],
+  },
   Compose: {
     sources: [
       packages("compose deploy"),

@@ -66,7 +66,8 @@ export function gitInputs(
     };
   }
 
-  const settings = ca ? ["sslCAInfo = /tmp/trust", "sslCAPath = /dev"] : [];
+  // The directory of certificates repeats the system's bundle, and reading those is most of a poll's work.
+  const settings = ["sslCAPath = /.flotilla/empty", ...(ca ? ["sslCAInfo = /tmp/trust"] : [])];
   // After a redirection, git would send the header to the other host.
   if (credentials.token !== undefined) {
     const header = `Authorization: Basic ${basicLogin(credentials.token)}`;

@@ -20,6 +20,9 @@ export interface RouteParts extends Pick<Projects, "writer"> {
   readonly vault: Vault;
 }
 
+/** Workers do not follow these records. */
+const ON_MANAGERS = { manager: true };
+
 /** Adds the routes of followed projects. */
 export function gitRoutes(router: Router, parts: RouteParts): void {
   const { view, follows } = parts;
@@ -38,18 +41,26 @@ export function gitRoutes(router: Router, parts: RouteParts): void {
   }
 
   router
-    .on("GET /flotilla/v1/git", async ({ response }) => {
-      await view.refresh();
-      const projects = [...view.records.gitFollow.keys()].sort();
-      const all = projects.map((project) => describeFollow(project, follows.find(project)!));
-      sendJson(response, 200, all);
-    })
-    .on("GET /flotilla/v1/git/:name", async (call) => {
-      const project = nameOf(call);
-      await view.refresh();
-      const record = follows.find(project) ?? refuseUnknown(project);
-      sendJson(call.response, 200, describeFollow(project, record));
-    })
+    .on(
+      "GET /flotilla/v1/git",
+      async ({ response }) => {
+        await view.refresh();
+        const projects = [...view.records.gitFollow.keys()].sort();
+        const all = projects.map((project) => describeFollow(project, follows.find(project)!));
+        sendJson(response, 200, all);
+      },
+      ON_MANAGERS,
+    )
+    .on(
+      "GET /flotilla/v1/git/:name",
+      async (call) => {
+        const project = nameOf(call);
+        await view.refresh();
+        const record = follows.find(project) ?? refuseUnknown(project);
+        sendJson(call.response, 200, describeFollow(project, record));
+      },
+      ON_MANAGERS,
+    )
     .on("PUT /flotilla/v1/git/:name", async (call) => {
       sendJson(call.response, 200, describeFollow(nameOf(call), await follow(call, parts)));
     })

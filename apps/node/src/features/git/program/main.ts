@@ -4,7 +4,9 @@ import { join, relative } from "node:path";
 import { json } from "node:stream/consumers";
 import { type Client, ClientError, createClient } from "@flotilla/client";
 import { unaccepted } from "@flotilla/client/internal";
+import { messageOf } from "@flotilla/internal";
 import { arrange } from "./checkout.js";
+import { digestOf } from "./inputs.js";
 import { failureOf, waitingFor } from "./obstacles.js";
 import { type Job, type Report, readCommit } from "./protocol.js";
 import { composeRelease, folderRelease } from "./release.js";
@@ -44,7 +46,9 @@ async function deployCommit(api: Client, job: Job): Promise<Report> {
     if (ClientError.is(error) && error.code === "not-accepted") {
       return { ...facts, state: "waiting", obstacle: waitingFor(job, short, error.consequences) };
     }
-    return { ...facts, state: "failed", obstacle: failureOf(job, short, error) };
+    // Files that do not load have no inputs. Their error tells whether a later commit has the same fault.
+    const inputs = facts.inputs ?? (await digestOf(messageOf(error), []));
+    return { ...facts, inputs, state: "failed", obstacle: failureOf(job, short, error) };
   }
 }
 

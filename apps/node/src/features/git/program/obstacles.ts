@@ -31,7 +31,7 @@ export function failureOf(job: Job, commit: string, error: unknown): GitObstacle
   const known = [DeployError, ComposeError, ClientError].some((type) => type.is(error));
   const { code, hint, details = [] }: Partial<ClientError> = known ? (error as ClientError) : {};
   const cause = [messageOf(error), ...details.map((line) => line.trim())].join("; ");
-  const message = withoutValues(job, `commit ${commit} has failed: ${cause}`);
+  const message = `commit ${commit} has failed: ${withoutValues(job, cause)}`;
 
   const again = `flotilla git check ${job.project}`;
   if (code === "not-allowed") {
@@ -39,23 +39,26 @@ export function failureOf(job: Job, commit: string, error: unknown): GitObstacle
     const advice = `grant the project what it needs and run ${again}, or let an admin run ${wider}`;
     return { reason: "not-allowed", message, hint: advice };
   }
-  const advice = [hint, `push a fix or a revert, or run ${again} to try it again`];
+  const advice = [
+    hint && withoutValues(job, hint),
+    `push a fix or a revert, or run ${again} to try it again`,
+  ];
   return {
     reason: "deployment",
     message,
-    hint: withoutValues(job, advice.filter(Boolean).join("; ")),
+    hint: advice.filter(Boolean).join("; "),
   };
 }
 
 /** Hides the stored variables, and the lines of untracked files, which an error may quote. */
-function withoutValues({ variables, earlier }: Job, text: string): string {
+function withoutValues({ project, variables, earlier }: Job, text: string): string {
   const lines = earlier.files
     .filter(({ path }) => !/\.ya?ml$/.test(path))
     .flatMap(({ content = "" }) => Buffer.from(content, "base64").toString().split("\n"))
     .map((line) => line.replace(/^[\w\s]*=\s*["']?(?=[^=])|["']?(\s+#.*)?\s*$/g, ""));
   const hidden = [...Object.values(variables), ...lines]
     .flatMap((value) => [value, JSON.stringify(value).slice(1, -1)])
-    .filter((value) => value.length >= HIDDEN_LENGTH_MIN && value !== earlier.origin?.directory)
+    .filter((value) => value.length >= HIDDEN_LENGTH_MIN && value !== project)
     .sort((a, b) => b.length - a.length)
     .reduce((rest, value) => rest.replaceAll(value, HIDDEN), text);
   return printable(hidden.replaceAll("\n", " ")).slice(0, TEXT_MAX);

@@ -9,7 +9,7 @@ echo 1000 >/proc/self/oom_score_adj
 mount --no-mtab -t tmpfs -o "nosuid,nodev,mode=777,size=$BYTES_MAX,nr_inodes=$FILES_MAX,X-mount.mkdir" git root
 cd root
 
-mkdir -p etc dev tmp .flotilla
+mkdir -p etc dev tmp .flotilla/empty
 bind() {
   if [ -d "$1" ]; then options=,X-mount.mkdir=0777; elif [ -e "$1" ]; then options='' && : >".$1"; else return 0; fi
   echo "$1 .$1 none bind,ro$options" >>.flotilla/mounts
@@ -36,6 +36,8 @@ else
 fi
 
 umask 022
+# shellcheck disable=SC3045 # Every shell of Linux can limit the memory, in KiB.
+ulimit -d 1572864
 as_user="--root=. --setuid=$USER_ID --setgid=$USER_ID"
 # shellcheck disable=SC2086 # These are several options.
 unshare $as_user /bin/sh -c "$GIT_SCRIPT" </dev/null

@@ -3,8 +3,6 @@
 # an SSH key, or settings with a token. Descriptor 4 has the pinned host key, or the certificates to trust.
 set -eu
 export PATH=/usr/bin:/bin
-# shellcheck disable=SC3045 # Every shell of Linux has this limit, in KiB.
-ulimit -d 1048576
 (umask 077 && cat <&3 >/tmp/credential)
 cat <&4 >/tmp/trust
 
