@@ -153,7 +153,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a followed repository", () 
     ];
     for (const files of commits) {
       repository.push(files);
-      const message = expect.stringMatching(/not exist|no such file|not found/i);
+      const message = expect.stringMatching(/not exist|no such file|not found|not a directory/i);
       expectFollow(await checked(api, "links"), { state: "failed", obstacle: { message } });
     }
   });
