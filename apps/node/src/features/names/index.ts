@@ -14,7 +14,7 @@ import { DroppedQueries } from "./dropped-queries.js";
 import { NameService } from "./name-service.js";
 import { networkCheckRoutes } from "./network-check.js";
 import type { Update } from "./protocol.js";
-import { nameTable } from "./table.js";
+import { nameTable, type TableSource } from "./table.js";
 
 export { NETWORK_CHECK_ROUTE, type PathCheck } from "./network-check.js";
 
@@ -131,13 +131,14 @@ function stateOf(
   cache: RecordCache | undefined,
   pids: readonly number[],
 ): Update {
-  const resolversOf = (unit: string, address: string): readonly string[] => {
+  const dnsOf: TableSource["dnsOf"] = (unit, address) => {
     const file = fileOn(view, unit, machineId);
-    const servers = (file && attachmentOf(models.get(unit, file).model)?.dns.servers) ?? [];
-    return reachableResolvers(servers, file?.content ?? "", address);
+    const dns = file && attachmentOf(models.get(unit, file).model)?.dns;
+    const resolvers = reachableResolvers(dns?.servers ?? [], file?.content ?? "", address);
+    return { resolvers, search: dns?.search ?? [] };
   };
   return {
-    table: nameTable({ view, machineId, local: network.local(), resolversOf }),
+    table: nameTable({ view, machineId, local: network.local(), dnsOf }),
     ...(cache?.listed && { cluster: { records: [...cache.records], revision: cache.revision } }),
     pids,
   };

@@ -10,21 +10,29 @@ function ownAddress({ networks }: Member, network: string): string | undefined {
   return networks.find(({ name }) => name === network)?.own?.address;
 }
 
+/** Returns the part of a lower-case name before a domain, if the name is in that. */
+function withoutSuffix(name: string, domain: string): string[] {
+  const suffix = `.${domain.toLowerCase().replace(/\.$/, "")}`;
+  return name.endsWith(suffix) ? [name.slice(0, -suffix.length)] : [];
+}
+
 /** Looks up names for a container. It sees only the networks that it is on. */
 export class Names {
   readonly #clients: ReadonlyMap<string, Client>;
   readonly #services: ReadonlyMap<string, string>;
   readonly #expected: ReadonlyMap<string, string>;
+  readonly #containers: ReadonlySet<string>;
   /** The keys of these three are `NETWORK/NAME` or `NETWORK/ADDRESS`. */
   readonly #byAlias = new Map<string, Instance[]>();
   readonly #byName = new Map<string, Instance[]>();
   readonly #nameByAddress = new Map<string, string>();
   readonly #range = new BlockList();
 
-  constructor({ clients, instances, services, expected, range }: NameTable) {
+  constructor({ clients, instances, services, expected, containers, range }: NameTable) {
     this.#clients = new Map(clients.map((client) => [client.address, client]));
     this.#services = new Map(services);
     this.#expected = new Map(expected);
+    this.#containers = new Set(containers);
     for (const [key, address] of services) {
       const [network, alias = ""] = key.split("/");
       this.#nameByAddress.set(`${network}/${address}`, alias);
@@ -56,6 +64,21 @@ export class Names {
       if (found) return found;
     }
     return undefined;
+  }
+
+  /**
+   * Tells whether a lower-case name is that of a stopped container on the client's networks. A resolver that
+   * gets no address tries the name again in each of its `search` domains, so those forms count too.
+   */
+  isStopped(client: Client, asked: string, search: readonly string[]): boolean {
+    const names = [asked, ...search.flatMap((domain) => withoutSuffix(asked, domain))];
+    return client.networks.some(({ name: network }) =>
+      names
+        .flatMap((name) => [name, ...withoutSuffix(name, network)])
+        .some(
+          (name) => this.#containers.has(`${network}/${name}`) && !this.addresses(client, name),
+        ),
+    );
   }
 
   /** Returns `NAME.NETWORK` for the address of a container or service on the client's networks. */

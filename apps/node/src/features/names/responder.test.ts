@@ -7,7 +7,7 @@ import { MemoryStore } from "@flotilla/discovery/testing";
 import { freePorts } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
 import { listen } from "./listeners.js";
-import { nameServersIn } from "./resolvers.js";
+import { nameServersIn, searchDomainsIn } from "./resolvers.js";
 import { Responder } from "./responder.js";
 
 const on = (name, ...aliases) => ({ name, aliases, internal: false });
@@ -109,6 +109,25 @@ it("forwards other names, to the container's own DNS= if it has one", async () =
   socket.close();
   expect(await from("127.0.0.2")("www.test")).toEqual(["192.0.2.1"]);
   expect(await from("127.0.0.3")("www.test")).toEqual(["192.0.2.2"]);
+});
+
+it("sends the name of a stopped container to no other resolver, also not in a search domain", async () => {
+  const [first, second] = TABLE.clients.map((client) => ({ ...client, search: ["Test."] }));
+  const containers = ["back/www", "back/shop_db_1", "Front/web-1"];
+  const { from } = await start({ ...TABLE, clients: [first, second], containers });
+  const [ask, other] = [from(first.address), from(second.address)];
+  // The upstream resolver has an address for the first name, and refuses the second.
+  expect([await ask("WWW.test"), await ask("shop_db_1.back")]).toEqual(["ENOTFOUND", "ENOTFOUND"]);
+  expect(await ask("shop_db_1", "TXT")).toBe("ENOTFOUND");
+  expect(await ask("web-1")).toEqual(["10.210.1.2"]);
+  expect(await ask("www.example")).toBe("EREFUSED");
+  expect(await other("www.test")).toEqual(["192.0.2.1"]);
+});
+
+it("reads the last search domains of a resolv.conf", () => {
+  const text = "domain old\nsearch lan  fritz.box # home\r\n# search other\n";
+  expect(searchDomainsIn(Buffer.from(text))).toEqual(["lan", "fritz.box"]);
+  expect(searchDomainsIn(Buffer.from("nameserver ::1\n"))).toEqual([]);
 });
 
 it("answers a repeated query from the present names", async () => {

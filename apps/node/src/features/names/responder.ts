@@ -192,10 +192,14 @@ export class Responder {
       if (this.#names.isClusterAddress(address)) return replyOf(NXDOMAIN);
     }
     const found = this.#names.addresses(client, name.toLowerCase());
-    // For AAAA the answer is empty, not NXDOMAIN: musl would discard the A records otherwise.
-    return (
-      found &&
-      replyOf(NOERROR, type === "A" ? found.map((data) => ({ type, name, ttl, data })) : [])
-    );
+    if (found !== undefined) {
+      // For AAAA the answer is empty, not NXDOMAIN: musl would discard the A records otherwise.
+      return replyOf(NOERROR, type === "A" ? found.map((data) => ({ type, name, ttl, data })) : []);
+    }
+    // Another resolver would learn the name, and might send a proxy's traffic to a foreign host.
+    const search = this.#resolvers.searchDomains(client.search);
+    return this.#names.isStopped(client, name.toLowerCase(), search)
+      ? replyOf(NXDOMAIN)
+      : undefined;
   }
 }

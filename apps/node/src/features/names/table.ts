@@ -4,6 +4,7 @@ import {
   type Attachment,
   derivedNames,
   isUnitAddressKey,
+  keptName,
   liveAttachments,
   type NetworkView,
   networkSettings,
@@ -15,6 +16,8 @@ import {
 export interface Client extends Pick<Attachment, "address" | "networks" | "links" | "outsideOnly"> {
   /** DNS= of its unit. If empty, the machine's resolvers are used. */
   readonly resolvers: readonly string[];
+  /** DNSSearch= of its unit. If empty, it has the machine's search domains. */
+  readonly search?: readonly string[];
 }
 
 /** A container on any machine. */
@@ -32,6 +35,8 @@ export interface NameTable {
   readonly services: readonly (readonly [key: string, address: string])[];
   /** The addresses of the units that should run, by `NETWORK/NAME`. They apply while no container has the name. */
   readonly expected?: readonly (readonly [key: string, address: string])[];
+  /** The names of Compose's containers, as `NETWORK/NAME`. One that has no address is stopped. */
+  readonly containers?: readonly string[];
   /** The cluster's address range. Reverse lookups in it are never forwarded. */
   readonly range: string | undefined;
 }
@@ -48,13 +53,7 @@ export interface TableSource {
   readonly machineId: string;
   /** This machine's attachments. They override the view, which lags and may be cut off. */
   readonly local: readonly Attachment[];
-  readonly resolversOf: (unit: string, address: string) => readonly string[];
-}
-
-/** Returns the name that a container had before its move from Docker, such as `shop_web_1`. */
-function keptName({ records }: NetworkView, unit: string): string[] {
-  const name = records.keptIdentity.get(unit)?.value.name;
-  return name === undefined ? [] : [name.toLowerCase()];
+  readonly dnsOf: (unit: string, address: string) => Pick<Client, "resolvers" | "search">;
 }
 
 function networkOf(key: string): string {
@@ -62,7 +61,7 @@ function networkOf(key: string): string {
 }
 
 /** Selects the part of the cluster's state that this machine's name server needs. */
-export function nameTable({ view, machineId, local, resolversOf }: TableSource): NameTable {
+export function nameTable({ view, machineId, local, dnsOf }: TableSource): NameTable {
   const localUnits = new Set(local.map(({ unit }) => unit));
   const stored = liveAttachments(view).filter(
     ({ machine, unit }) => machine !== machineId || !localUnits.has(unit),
@@ -82,7 +81,7 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
       address,
       networks: isTrial(view) ? networks.map((one) => ({ ...one, internal: true })) : networks,
       links,
-      resolvers: resolversOf(unit, address),
+      ...dnsOf(unit, address),
       ...(outsideOnly && { outsideOnly }),
     })),
     instances: near.map(({ unit, address, networks, names, healthy }) => ({
@@ -100,6 +99,9 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
       ]),
     expected: records.flatMap(([key, { value }]) =>
       (value.names ?? []).map((name) => [`${networkOf(key)}/${name}`, value.address] as const),
+    ),
+    containers: records.flatMap(([key, { value }]) =>
+      (value.containers ?? []).map((name) => `${networkOf(key)}/${name}`),
     ),
     range: networkSettings(view)?.range,
   };

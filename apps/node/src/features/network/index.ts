@@ -52,7 +52,7 @@ export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
 export { usedNetworks } from "./subnets/known-subnets.js";
 export { namedNetworks } from "./subnets/routes.js";
-export { derivedNames, isUnitAddressKey, unitAddresses } from "./unit-addresses.js";
+export { derivedNames, isUnitAddressKey, keptName, unitAddresses } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
 export { ROUTED_PORTS, type RoutedPort, requireNetworks };
 

@@ -149,6 +149,8 @@ export const NETWORK_KINDS = {
       address: ipv4,
       /** The names of a unit that should run. They resolve to its address between two containers too. */
       names: v.exactOptional(v.array(v.string())),
+      /** The names of a Compose service's containers, also of stopped ones. Only its first alias has them. */
+      containers: v.exactOptional(v.array(v.string())),
     }),
     writer: "manager",
     followers: serviceAddressFollowers,

@@ -58,6 +58,12 @@ export function derivedNames(unit: string): string[] {
   return [defaultName, ofQuadlet].flat().map((name) => name.toLowerCase());
 }
 
+/** Returns the name that a container had before its move from Docker, such as `shop_web_1`. */
+export function keptName({ records }: NetworkView, unit: string): string[] {
+  const name = records.keptIdentity.get(unit)?.value.name;
+  return name === undefined ? [] : [name.toLowerCase()];
+}
+
 /** Returns the names of a container or pod that are known before a machine runs it. */
 export function declaredNames({ model }: ParsedUnit): string[] {
   if (model === undefined) return [];

@@ -55,7 +55,7 @@ it("keeps the names of a folder's container at one address, also between its run
   const single = attached("single.service", 2);
   const lookUp = (name: string, client, ...others) => {
     const local = [client, ...others];
-    const names = new Names(nameTable({ view, machineId: "m1", local, resolversOf: () => [] }));
+    const names = new Names(nameTable({ view, machineId: "m1", local, dnsOf: () => ({}) }));
     return names.addresses(names.client(client.address), name);
   };
   const [first, second] = [3, 4].map((last) => attached("app.service", last, "shop"));

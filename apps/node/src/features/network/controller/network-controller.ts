@@ -25,7 +25,7 @@ import { poolsOf } from "../subnets/known-pools.js";
 import { pooledNetworks } from "../subnets/pins.js";
 import { planAddresses } from "../subnets/plan-addresses.js";
 import { chooseTunnel, type Decider, tunnelMachines } from "../tunnel-choice.js";
-import { declaredNames, unitAddressKey, wantedUnitAddresses } from "../unit-addresses.js";
+import { declaredNames, keptName, unitAddressKey, wantedUnitAddresses } from "../unit-addresses.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 import { unfoundedAttachments } from "./unfounded-attachments.js";
 
@@ -48,6 +48,18 @@ interface AddressedUnit {
   readonly names: readonly string[];
 }
 
+/** A container of a Compose service, whether it runs or not. */
+interface NamedUnit {
+  /** Its first alias on each network, as `NETWORK/ALIAS`. */
+  readonly keys: readonly string[];
+  readonly names: readonly string[];
+}
+
+interface AliasedNetwork {
+  readonly name: string;
+  readonly aliases: readonly string[];
+}
+
 /** Operations in one transaction. The rest follow in the next pass, which the write starts. */
 const WRITES_MAX = 100;
 
@@ -58,6 +70,7 @@ export class NetworkController implements Controller {
   /** The services of each unit that joins a network. */
   readonly #servicesOf = new Map<string, readonly string[]>();
   readonly #addressed = new Map<string, AddressedUnit>();
+  readonly #named = new Map<string, NamedUnit>();
   readonly #pooled = new Map<string, PooledUnit>();
   /** The network revision and the slow machines with which nothing was left to do. */
   #settled: string | undefined;
@@ -95,7 +108,7 @@ export class NetworkController implements Controller {
     const { view, models } = this.#options;
     const { everything, units } = this.#changes.take();
     if (everything)
-      for (const map of [this.#servicesOf, this.#addressed, this.#pooled]) map.clear();
+      for (const map of [this.#servicesOf, this.#addressed, this.#named, this.#pooled]) map.clear();
     if (everything || units.size > 0) this.#settled = undefined;
     for (const name of everything ? view.units.keys() : units) {
       const file = view.units.get(name)?.value;
@@ -114,6 +127,9 @@ export class NetworkController implements Controller {
       const names = parsed && isLaunched && !isFinished ? declaredNames(parsed) : [];
       if (keys.length === 0) this.#addressed.delete(name);
       else this.#addressed.set(name, { keys, names });
+
+      if (parsed?.composeSection === undefined || networks.length === 0) this.#named.delete(name);
+      else this.#named.set(name, namedUnit(networks, declaredNames(parsed)));
     }
   }
 
@@ -176,14 +192,29 @@ export class NetworkController implements Controller {
     const namesByKey = new Map(
       [...this.#addressed.values()].flatMap(({ keys, names }) => keys.map((key) => [key, names])),
     );
-    const before = valuesOf(serviceAddress, ({ address, names = [] }) => ({ address, names }));
+    const containersByKey = this.#containerNames();
+    const before = valuesOf(serviceAddress, serviceRecord);
     const after = new Map(
-      [...addresses].map(([key, address]) => [key, { address, names: namesByKey.get(key) ?? [] }]),
+      [...addresses].map(([key, address]) => {
+        const names = [...(namesByKey.get(key) ?? [])];
+        const containers = [...(containersByKey.get(key) ?? [])].sort();
+        return [key, serviceRecord({ address, names, containers })];
+      }),
     );
-    return this.#differences("serviceAddress", before, after, ({ address, names }) => ({
-      address,
-      ...(names.length > 0 && { names: [...names] }),
-    }));
+    return this.#differences("serviceAddress", before, after, (record) => record);
+  }
+
+  /** Returns the names of Compose's containers by `NETWORK/ALIAS`, with those that they had in Docker. */
+  #containerNames(): Map<string, Set<string>> {
+    const byKey = new Map<string, Set<string>>();
+    for (const [unit, { keys, names }] of this.#named) {
+      const all = [...names, ...keptName(this.#options.view, unit)];
+      for (const key of keys) {
+        const known = byKey.getOrInsertComputed(key, () => new Set());
+        for (const name of all) known.add(name);
+      }
+    }
+    return byKey;
   }
 
   /** Returns the subnets of networks, also of those that were created and have no container yet. */
@@ -242,10 +273,22 @@ export class NetworkController implements Controller {
   }
 }
 
+/** Returns the fields of a record that the leader decides, without the empty lists. */
+function serviceRecord(record: Records["serviceAddress"]): Records["serviceAddress"] {
+  const { address, names = [], containers = [] } = record;
+  return {
+    address,
+    ...(names.length > 0 && { names }),
+    ...(containers.length > 0 && { containers }),
+  };
+}
+
+function namedUnit(networks: readonly AliasedNetwork[], names: readonly string[]): NamedUnit {
+  return { keys: networks.flatMap((network) => servicesIn([network]).slice(0, 1)), names };
+}
+
 /** A name with a specifier that only its machine can expand gets its address once it is attached. */
-function servicesIn(
-  networks: readonly { readonly name: string; readonly aliases: readonly string[] }[],
-): string[] {
+function servicesIn(networks: readonly AliasedNetwork[]): string[] {
   return networks
     .flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`))
     .filter((service) => /^[\w.-]+\/[\w.-]+$/.test(service));
