@@ -73,6 +73,12 @@ export class VolumeClient {
     return this.#move(pathOf("POST /flotilla/v1/volumes/:name/import", { name }), body, options);
   }
 
+  /** Records that Docker has taken over a volume's data, so that no backup of it counts as complete. */
+  async markOutdated(name: string, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name } };
+    await call(this.#connection, "POST /flotilla/v1/volumes/:name/outdate", input);
+  }
+
   /** Returns the treatments of a project's local paths, and the edits of those in place. */
   projectPaths(name: string, options: CallOptions = {}): Promise<ProjectPaths> {
     const input = { ...options, parameters: { name } };

@@ -48,6 +48,8 @@ export const CAPABILITIES = {
   network: "units",
   /** Has no init for containers. The lack is advertised, because most machines have one. */
   "no-container-init": "nothing",
+  /** Knows which copies of volumes Docker has replaced, and calls no backup of those complete. */
+  "outdated-copies": "nothing",
   /** Runs pods. */
   pods: "units",
   /** As the leader, creates and removes the machines of pools. */

@@ -28,6 +28,8 @@ export interface VolumeInfo {
   readonly path?: string;
   /** True if the copy is a btrfs subvolume, which can have snapshots. */
   readonly snapshots?: boolean;
+  /** When Docker took over its data, in milliseconds since the epoch. It lacks all writes since. */
+  readonly outdatedAt?: number;
   /** Its disk usage without snapshots, if `sizes` was requested and its machine has measured it. */
   readonly sizeBytes?: number;
   /** Present on the copy in effect of a volume that has a standby. */
@@ -324,6 +326,8 @@ export interface VolumeRoutes {
     gives: MoveEvent;
     stream: "application/x-ndjson";
   };
+  /** Records that Docker has taken over a volume's data. Its backups are partial until it gets other data. */
+  "POST /flotilla/v1/volumes/:name/outdate": { role: "admin"; gives: null };
   /** Returns the treatments of a project's local paths, and the edits of those in place. */
   "GET /flotilla/v1/projects/:name/paths": { role: "deploy"; gives: ProjectPaths };
   /** Identifies a path of a machine. It changes nothing. */

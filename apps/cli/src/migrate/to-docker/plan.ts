@@ -35,6 +35,7 @@ import {
 } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { pairDeployed } from "../sides.js";
+import { backupRows } from "./backups.js";
 import { type Examined, examine } from "./examine.js";
 import { networkRefusals } from "./networks.js";
 import { startRefusals } from "./start-refusals.js";
@@ -133,6 +134,7 @@ export async function planDeparture(
     ({ action, subject }) => action === "refuse" || !refused.has(subject),
   );
   rows.push(...leaving.map((project) => moveRow(project, measured)));
+  rows.push(...(await backupRows(session, leaving)));
   if (leaving.length > 0) rows.push(LAYER_NOTE, ADDRESS_NOTE, spaceRow(space));
   return { projects: leaving.map(({ name }) => name), rows, space, leaving, volumes };
 }

@@ -51,6 +51,7 @@ beforeEach(async () => {
     states: none,
     machines: none,
     volumes: { list: none },
+    backups: { status: async () => ({ items: [] }) },
     deployments: { list: async () => deployments },
     removeNetwork: none,
   };

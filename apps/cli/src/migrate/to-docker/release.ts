@@ -18,6 +18,7 @@ import {
 } from "../journal/records.js";
 import { note, type Row, someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
+import { backupRows } from "./backups.js";
 import { closeDeparture, removeFromFlotilla, reopenDocker } from "./switch.js";
 
 /** A release that has not begun. */
@@ -55,7 +56,7 @@ export async function planRelease(session: Session, names: readonly string[]): P
   const restored = networksOf(journal.state, leaving);
   const rival = rivalError(restored, restored, await readPresent(docker, leaving));
   if (rival) throw rival;
-  return { leaving, rows };
+  return { leaving, rows: [...rows, ...(await backupRows(session, leaving))] };
 }
 
 /** Carries out a release. It can be repeated, because the journal forgets the projects last. */

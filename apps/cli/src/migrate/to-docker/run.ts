@@ -16,8 +16,10 @@ import {
   networksOf,
   newMoveId,
 } from "../journal/records.js";
+import type { Row } from "../plan/rows.js";
 import { beginStep, outlastTerminal, type Session } from "../session.js";
 import { verifyMove } from "../verify/index.js";
+import { backupRows } from "./backups.js";
 import { recordFlotilla } from "./baseline.js";
 import { keepLayers } from "./containers.js";
 import type { DeparturePlan } from "./plan.js";
@@ -87,8 +89,10 @@ async function complete(
   }
 
   const differences = await verify(session, move);
+  // After a failed move, Flotilla may be down.
+  const backups = await backupRows(session, move.projects).catch(() => []);
   await closeDeparture(session, move);
-  printResult(session, move);
+  printResult(session, move, backups);
 
   const failure = move.undoes?.failure;
   if (failure)
@@ -165,10 +169,18 @@ async function refuseRedeployed({ api }: Session, { projects }: Departure): Prom
   }
 }
 
-function printResult({ say }: Session, { projects, kept }: Departure): void {
+function printResult(
+  { say }: Session,
+  { projects, kept }: Departure,
+  backups: readonly Row[],
+): void {
   say(`Docker now runs ${projects.map(({ name }) => name).join(", ")}.`);
   for (const place of kept) say(`  Replaced data is kept in ${place}`);
   say(
     "Flotilla keeps its copies of the volumes. flotilla volume ls lists them, and flotilla volume rm deletes them.",
   );
+  for (const { subject, text, hint } of backups) {
+    say(`${subject}: ${text}`);
+    say(`  hint: ${hint}`);
+  }
 }

@@ -23,6 +23,7 @@ import { recordReturn } from "../guard/returned.js";
 import { forget } from "../journal/folders.js";
 import { type Departure, hasReached, type LeavingProject, networksOf } from "../journal/records.js";
 import { beginStep, type Session } from "../session.js";
+import { markOutdated } from "./backups.js";
 import { startSuccessors, successorsOf, updateContainers } from "./containers.js";
 import { planLeavingVolumes } from "./plan.js";
 
@@ -80,6 +81,8 @@ export async function closeDeparture(session: Session, move: Departure): Promise
   const networks = networksOf(state, move.projects);
   const stayingNetworks = state.networks.filter((network) => !networks.includes(network));
   await reserveAtBoot(stayingNetworks, staying.length > 0);
+  // A move that failed early may have imported volumes. Its undo must not need Flotilla.
+  if (!involvesFlotilla(move)) await markOutdated(session, move.projects).catch(() => undefined);
   if (involvesFlotilla(move)) await forgetIdentities(api, left);
   if (involvesFlotilla(move)) await restoreSocketSetting(session, staying);
 
@@ -162,6 +165,7 @@ async function copyChanges(
 export async function removeFromFlotilla(session: Session, move: Departure): Promise<void> {
   const { api, context, journal } = session;
   await recordReturn(session, move.projects);
+  await markOutdated(session, move.projects);
   await forProjects(session, move.projects, async ({ name }) => {
     await removeProject(context, name);
     const grants = journal.state.projects.find((project) => project.name === name)?.grants;

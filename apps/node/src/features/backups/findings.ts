@@ -7,6 +7,7 @@ import { DAMAGED, knownDamage, VERIFY } from "./damage.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { lostMountsHint } from "./lost-mounts.js";
+import { outdatedHint, presentError } from "./outdated.js";
 import { isOverdue, type Result, scheduledSince } from "./schedule.js";
 import {
   mayBeCopy,
@@ -46,7 +47,7 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }, or with VolumePolicy=VOLUME backup=none in its unit";
     // Nearly every project has a configuration file in place, of which its user has another copy.
     const hasData = items
-      .filter((item) => !isUploadCopy(item))
+      .filter((item) => !isUploadCopy(item) && !item.isOutdated)
       .some(
         (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),
       );
@@ -82,8 +83,10 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       "run flotilla backup status",
     );
   }
-  for (const { key, name, machineName, schedule = settings.schedule } of items) {
+  for (const item of items) {
+    const { key, name, machineName, schedule = settings.schedule } = item;
     const result = resultOf(key);
+    const error = presentError(item, result);
     const since = scheduledSince(view, settings, key);
     const place = {
       severity: "error",
@@ -91,10 +94,13 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       key: machineName,
       causedBy: [machineDown(machineName)],
     } as const;
-    if (result?.error !== undefined) {
-      if (result.error === state?.error) continue;
-      const what = `its backup failed: ${result.error}; ${age(result)}`;
-      const hint = result.lostMounts ? lostMountsHint(name) : RETRY_HINT;
+    if (item.isOutdated) {
+      const what = `its backups have ended: ${error}; ${age(result)}`;
+      findings.push({ ...place, code: "backup-partial", what, hint: outdatedHint(item) });
+    } else if (error !== undefined) {
+      if (error === state?.error) continue;
+      const what = `its backup failed: ${error}; ${age(result)}`;
+      const hint = result?.lostMounts ? lostMountsHint(name) : RETRY_HINT;
       findings.push({ ...place, code: "backup-partial", what, hint });
     } else if (result && !result.missing && !isLate && isOverdue(schedule, since, result, now)) {
       const what = `its backup is overdue; ${age(result)}`;

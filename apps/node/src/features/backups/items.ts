@@ -86,6 +86,8 @@ export interface Item
   readonly isOverride?: boolean;
   /** A deployment has stated the `path` of this volume, so it is not only its machine's word. */
   readonly isPathDeclared?: boolean;
+  /** Docker has taken over the data of this volume. */
+  readonly isOutdated?: boolean;
 }
 
 /** Data that no backup has, and that a restored cluster starts without. */
@@ -379,6 +381,7 @@ function toItem(known: Known, map: DataMap, nested: Nested<Entry>): Item {
     ...(path && entry.isRetired && { isRetiredLink: true }),
     ...(entry.isOverride && { isOverride: true }),
     ...(isPathDeclared(known, entry) && { isPathDeclared: true }),
+    ...(isOutdated(known, entry) && { isOutdated: true }),
   };
 }
 
@@ -393,6 +396,11 @@ function dumpOf({ backup }: Entry, users: readonly string[]): Item["dump"] {
   );
   const unit = container ?? declared;
   return unit && command ? { unit, command } : undefined;
+}
+
+function isOutdated({ view }: Known, { name, id = "", machine }: Entry): boolean {
+  const key = copyKey({ name: splitName(name)[0], id }, machine);
+  return view.records.volumeCopy.get(key)?.value.outdatedAt !== undefined;
 }
 
 function isPathDeclared(

@@ -14,6 +14,7 @@ const RISKS: Readonly<Record<string, string>> = {
   unknown: "a database may lack its journal, so it may be outdated or damaged",
   changed: "it may lack files or folders that a program renamed during the backup",
   attributes: "a file lacks an extended attribute",
+  outdated: "it lacks all that was written after its project went back to Docker",
   damaged: "the repository was damaged when it was made",
 };
 

@@ -4,6 +4,8 @@ import {
   SETTINGS,
   startBackupState as startCluster,
 } from "../../../test/support/backup-state.js";
+import { switchWrites } from "../volumes/controller/switch-writes.js";
+import { markOutdated } from "../volumes/routes/volume-changes.js";
 import { configure, disable } from "./controller/configure.js";
 import { resume } from "./controller/note-restore.js";
 import { Operations } from "./controller/operations.js";
@@ -11,6 +13,7 @@ import { startWhatIsDue } from "./controller/scheduler.js";
 import { backupFindings } from "./findings.js";
 import { queuesOf } from "./groups.js";
 import { listItems } from "./items.js";
+import { OUTDATED } from "./outdated.js";
 import { editRecords } from "./recovery/rehome.js";
 import { checkSettings } from "./routes.js";
 import { makerOf, mayBeCopy, settingsOf } from "./settings.js";
@@ -116,6 +119,36 @@ it("reports missing, overdue, failed and partial backups, each cause once", asyn
   await result("cluster", "no space");
   await result("verify", "damaged");
   expect(found()).toEqual(["backup-failed cluster", "backup-verify-failed cluster"]);
+});
+
+it("reports a copy that Docker has replaced, from the way back until the next move", async () => {
+  const cluster = await startCluster();
+  await cluster.unit("a", "Volume=one:/a\nVolume=two:/b");
+  await cluster.put("backupSettings", "cluster", { ...SETTINGS, repository: "sftp:nas.test:/r" });
+  const errors = () => backupStatus(cluster).items.map(({ error }) => error);
+
+  await markOutdated(cluster, "one");
+  expect(errors()).toEqual([undefined, OUTDATED, undefined]);
+  expect(backupFindings(cluster, NOW)).toMatchObject([
+    { code: "backup-partial", where: "one", hint: expect.stringContaining("volume rm one") },
+  ]);
+
+  // The next attempt is the scheduled one.
+  const failed = { attemptedAt: NOW, failures: 1, last: { at: NOW }, error: OUTDATED };
+  await cluster.put("backupResult", "volume:one", failed);
+  expect(backupStatus(cluster).items[1].nextBackupAt).toBe(NOW + 12 * 3_600_000);
+
+  const switchTo = async (id, machine, how) => {
+    await cluster.put("volumeCopy", `one@${id}/${machine}`, {});
+    const move = { to: machine, units: [], volumes: [{ name: "one", id, ...how }] };
+    const success = switchWrites(cluster, move);
+    const { revision } = await cluster.store.txn({ compare: [], success });
+    await cluster.view.reaches(revision);
+  };
+  await switchTo("1".repeat(16), "m3", { fetch: true, previous: cluster.value("volume", "one") });
+  expect(errors()).toEqual([undefined, OUTDATED, undefined]);
+  await switchTo("2".repeat(16), "m3", { fetch: false });
+  expect([errors(), backupFindings(cluster, NOW)]).toEqual([[undefined, undefined, undefined], []]);
 });
 
 it("makes backups in a lineage of its own after any restore of the store, and lets none expire", async () => {

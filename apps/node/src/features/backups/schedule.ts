@@ -1,6 +1,7 @@
 import { nextDate, parseCalendar } from "@flotilla/units";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import { OUTDATED } from "./outdated.js";
 import type { Snapshot } from "./restic/snapshots.js";
 import type { Settings } from "./settings.js";
 
@@ -37,6 +38,8 @@ export function dueAt(
   result: Result | undefined,
 ): number | undefined {
   const scheduled = nextAfter(schedule, Math.max(since, result?.attemptedAt ?? 0));
+  // No retry makes an outdated copy current.
+  if (result?.error === OUTDATED) return scheduled;
   const pauseMs = RETRY_MS[(result?.failures ?? 0) - 1];
   if (result === undefined || pauseMs === undefined || result.attemptedAt < since) return scheduled;
   return Math.min(result.attemptedAt + pauseMs, scheduled ?? Number.POSITIVE_INFINITY);

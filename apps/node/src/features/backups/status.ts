@@ -2,8 +2,9 @@ import type { BackupItemStatus, BackupStatus } from "@flotilla/client";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { isTrial } from "../../state/membership/trial.js";
 import { VERIFY } from "./damage.js";
-import { CLUSTER, type Known, listItems, listOmitted } from "./items.js";
+import { CLUSTER, type Item, type Known, listItems, listOmitted } from "./items.js";
 import { isOnMachine } from "./location.js";
+import { presentError } from "./outdated.js";
 import { dueAt, scheduledSince } from "./schedule.js";
 import { mayBeCopy, settingsOf } from "./settings.js";
 import { isUploadCopy } from "./upload-copies.js";
@@ -19,8 +20,13 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
   const { view } = known;
   const settings = settingsOf(view);
   const paused = isTrial(view);
-  function progress(key: string, isWanted: boolean, own?: string): Partial<BackupItemStatus> {
+  function progress(
+    item: Pick<Item, "key" | "schedule" | "isOutdated">,
+    isWanted: boolean,
+  ): Partial<BackupItemStatus> {
+    const { key, schedule: own } = item;
     const result = view.records.backupResult.get(key)?.value;
+    const error = presentError(item, result);
     const isScheduled = settings !== undefined && isWanted && !paused;
     const next = isScheduled
       ? dueAt(own ?? settings.schedule, scheduledSince(view, settings, key), result)
@@ -30,7 +36,7 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
       ...(result?.last?.bytes !== undefined && { bytes: result.last.bytes }),
       ...(next !== undefined && { nextBackupAt: next }),
       ...(isWanted && result?.missing && { reason: MISSING }),
-      ...(isWanted && result?.error !== undefined && { error: result.error }),
+      ...(isWanted && error !== undefined && { error }),
     };
   }
   const isMissing = (key: string): boolean =>
@@ -38,19 +44,10 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
   const isExposed = (key: string, machine: string): boolean =>
     settings !== undefined &&
     isOnMachine(view, settings, machine, view.records.backupResult.get(key)?.value.last);
-  const items = listItems(known).map(
-    ({
-      key,
-      type,
-      name,
-      machine,
-      machineName,
-      method,
-      reason,
-      writers,
-      outerWriters = [],
-      schedule,
-    }): BackupItemStatus => ({
+  const items = listItems(known).map((item): BackupItemStatus => {
+    const { key, type, name, machine, machineName, method, reason } = item;
+    const { writers, outerWriters = [] } = item;
+    return {
       type,
       name,
       machineName,
@@ -58,12 +55,12 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
       units: [...writers, ...outerWriters],
       ...(reason !== undefined && { reason }),
       ...(sizes[key] !== undefined && { sizeBytes: sizes[key] }),
-      ...progress(key, method !== "none", schedule),
+      ...progress(item, method !== "none"),
       ...(isUploadCopy({ type, name }) && isMissing(key)
         ? { reason: UNWRITTEN }
         : method !== "none" && isExposed(key, machine) && { onSameMachine: true }),
-    }),
-  );
+    };
+  });
   const omitted = listOmitted(known).map(
     ({ users, ...one }): BackupItemStatus => ({ ...one, method: "none", units: [...users] }),
   );
@@ -82,7 +79,7 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
       },
     }),
     ...(isTrial(view) && { trial: true }),
-    items: [{ ...own, units: [], ...progress(CLUSTER, true) }, ...items, ...omitted],
+    items: [{ ...own, units: [], ...progress({ key: CLUSTER }, true) }, ...items, ...omitted],
     running: [...view.records.backupOperation.values()].map(({ value }) => ({
       type: value.type,
       machineName: nameOfMachine(view, value.machine),

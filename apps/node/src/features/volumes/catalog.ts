@@ -24,10 +24,10 @@ export function listVolumes(known: Known): VolumeInfo[] {
   const copies = allCopies(view).filter((copy) => !copy.error && !isStaged(view, copy));
   type Place = Pick<
     VolumeCopy,
-    "name" | "id" | "machine" | "unit" | "destination" | "path" | "snapshots"
+    "name" | "id" | "machine" | "unit" | "destination" | "path" | "snapshots" | "outdatedAt"
   >;
   const describe = (copy: Place, state: VolumeInfo["state"]): VolumeInfo => {
-    const { name, id, machine, unit, destination, path, snapshots } = copy;
+    const { name, id, machine, unit, destination, path, snapshots, outdatedAt } = copy;
     const isCurrent = state === "ready" || state === "pending";
     const isMoving = isCurrent && activeMove(view, { units: [], volumes: [name] }) !== undefined;
     const named = (users.get(name) ?? []).map((model) => model.name.name);
@@ -44,6 +44,7 @@ export function listVolumes(known: Known): VolumeInfo[] {
       ...(destination && { destination }),
       ...(path && { path }),
       ...(snapshots && { snapshots }),
+      ...(outdatedAt !== undefined && { outdatedAt }),
     };
   };
   const seen = new Set<string>();

@@ -152,7 +152,7 @@ async function openVolumes(
     freeze: (units) => machine.freeze(units),
 
     // Additions to the core.
-    capabilities: pool.isAvailable ? ["snapshots"] : [],
+    capabilities: pool.isAvailable ? ["outdated-copies", "snapshots"] : ["outdated-copies"],
     hooks: [machine.hook],
     aheadHook: { prepare: (request) => machine.hook.prepareAhead(request) },
     resolver: volumeResolver(view),

@@ -53,6 +53,8 @@ const volumeCopy = fields({
   precopied: v.exactOptional(copyId),
   /** When another copy took its place, in milliseconds since the epoch. Those of one move share it. */
   replacedAt: v.exactOptional(v.number()),
+  /** When Docker took over the data, in milliseconds since the epoch. The copy lacks all writes since. */
+  outdatedAt: v.exactOptional(v.number()),
   /** The reason why a move could not make this copy. It has no data. */
   error: v.exactOptional(v.string()),
   /** The machine is to delete the copy, and then this record. Nothing else deletes data. */

@@ -19,6 +19,7 @@ import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
 import { lostMountsHint, markLostMounts } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
 import type { ItemOutcome } from "../machine/save-task.js";
+import { outdatedHint } from "../outdated.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
 import {
@@ -275,9 +276,14 @@ function failureOf(failures: ReadonlyMap<string, Failure>, items: readonly Item[
     items.find((item) => item.key === key)?.name ?? "the cluster's state";
   const lines = [...failures].map(([key, { error }]) => `${nameOf(key)}: ${error}`);
   const unmounted = [...failures].find(([, { lostMounts }]) => lostMounts);
-  const advice = unmounted ? `; ${lostMountsHint(nameOf(unmounted[0]))}` : "";
+  const outdated = items.find(({ isOutdated }) => isOutdated);
+  const advice = [
+    "everything else was saved, and earlier copies are kept",
+    ...(unmounted ? [lostMountsHint(nameOf(unmounted[0]))] : []),
+    ...(outdated ? [outdatedHint(outdated)] : []),
+  ];
   return new NodeError("failed", `the backup is partial: cannot back up ${lines[0]}`, {
     diagnostics: lines.slice(1),
-    hint: `everything else was saved, and earlier copies are kept${advice}`,
+    hint: advice.join("; "),
   });
 }

@@ -8,6 +8,7 @@ import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";
 import { isNetworkMount } from "../location.js";
 import { pathsTag } from "../lost-mounts.js";
+import { OUTDATED } from "../outdated.js";
 import type { Restic } from "../restic/restic.js";
 import { confirmationLineage, listSnapshots, type Tags } from "../restic/snapshots.js";
 import {
@@ -34,7 +35,7 @@ type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "p
 interface Problem {
   readonly text: string;
   /** The snapshot's tag. */
-  readonly partial: "yes" | "unknown" | "changed" | "covered" | "attributes";
+  readonly partial: "yes" | "unknown" | "changed" | "covered" | "attributes" | "outdated";
 }
 
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */
@@ -226,8 +227,14 @@ export class Uploader {
     return skipped.length === 0 ? { mounts } : { mounts, skips: pathsTag(skipped) };
   }
 
-  #tagsOf({ key, type, name, project, excluded }: Item, method: Method): Tags {
-    const partial = this.problems.get(key)?.partial;
+  #problemOf({ key, isOutdated }: Item): Problem | undefined {
+    const outdated = isOutdated ? ({ text: OUTDATED, partial: "outdated" } as const) : undefined;
+    return this.problems.get(key) ?? outdated;
+  }
+
+  #tagsOf(item: Item, method: Method): Tags {
+    const { key, type, name, project, excluded } = item;
+    const partial = this.#problemOf(item)?.partial;
     return {
       ...this.#task.tags,
       item: key,
@@ -243,7 +250,7 @@ export class Uploader {
   async #record(item: Item, method: Method, saved: Saved): Promise<void> {
     const { key, name } = item;
     const isRemote = await isNetworkMount(this.#restic.location);
-    const problem = this.problems.get(key)?.text;
+    const problem = this.#problemOf(item)?.text;
     this.outcomes.set(key, {
       key,
       ...saved,

@@ -43,6 +43,7 @@ export function switchWrites(context: Known, move: VolumeMove): RequestOp[] {
   return [
     ...move.volumes.flatMap((volume) => [
       ...predecessorWrites(context, volume, now),
+      ...outdatedWrites(context, move, volume),
       ...homeWrites(context, move, volume, now),
     ]),
     ...stickyWrites(context, move),
@@ -62,6 +63,15 @@ function predecessorWrites(context: Known, volume: MovedVolume, now: number): Re
   const { id, machine } = predecessor.copy;
   const change = predecessor.type === "discarded" ? { discard: true } : { replacedAt: now };
   return markWrites(context, { name: volume.name, id }, machine, change);
+}
+
+/** A copy that was fetched from an outdated one is outdated too. */
+function outdatedWrites(context: Known, { to }: VolumeMove, volume: MovedVolume): RequestOp[] {
+  const { name, previous, fetch } = volume;
+  if (!fetch || previous === undefined) return [];
+  const source = copyKey({ name, id: previous.id }, previous.machine);
+  const outdatedAt = context.view.records.volumeCopy.get(source)?.value.outdatedAt;
+  return outdatedAt === undefined ? [] : markWrites(context, volume, to, { outdatedAt });
 }
 
 /** An anonymous volume has no record of its home: each machine uses its newest copy. */

@@ -34,6 +34,7 @@ import { moveBlockers } from "../claims.js";
 import { strandedCompanions } from "../companions.js";
 import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js";
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
+import { markWrites } from "../controller/switch-writes.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
 import { moveGroups, startOfMove } from "../move-group.js";
 import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
@@ -273,6 +274,19 @@ export async function removeVolume(
         writes.push(putOp(key, encodeRecord("volumeCopy", { ...recordOf(copy), discard: true })));
     }
     return { writes, guards };
+  });
+}
+
+/** Records that Docker has taken over a volume's data. The mark ends with the copy in effect. */
+export async function markOutdated(context: VolumeContext, name: string): Promise<void> {
+  const { view } = context;
+  await change(context, () => {
+    const volume = findVolume(context, name);
+    if (volume === undefined) throw unknownVolume(name);
+    const copy = view.lookup("volumeCopy", copyKey(volume, volume.machine));
+    const outdatedAt = volume.outdatedAt ?? Date.now();
+    const writes = markWrites(context, volume, volume.machine, { outdatedAt });
+    return { writes, guards: [copy.unchanged] };
   });
 }
 

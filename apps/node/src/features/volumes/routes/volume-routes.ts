@@ -19,6 +19,7 @@ import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
 import {
   type ChangeContext,
   createVolume,
+  markOutdated,
   moveUnit,
   moveVolume,
   removeVolume,
@@ -78,6 +79,11 @@ export function volumeRoutes(
         ...(id && { id, orphaned: true }),
       };
       await removeVolume(context, name, { ...options, ...(machine !== null && { machine }) });
+      call.response.writeHead(204).end();
+    })
+    .on("POST /flotilla/v1/volumes/:name/outdate", async (call) => {
+      await view.refresh();
+      await markOutdated(context, volumeName(call));
       call.response.writeHead(204).end();
     })
     .on("GET /flotilla/v1/volumes/:name/archive", (call) => backUp(call, context), {
