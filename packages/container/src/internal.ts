@@ -2,3 +2,4 @@
 
 export { findInit, hasUserNamespaces } from "./image/support.js";
 export { listOciRuntimes, type OciProgram, type OciRuntime } from "./oci/detect.js";
+export { readInRoot, resolveInRoot } from "./oci/root.js";

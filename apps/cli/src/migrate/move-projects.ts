@@ -18,6 +18,7 @@ import type { Direction } from "./sides.js";
 import { planDeparture } from "./to-docker/plan.js";
 import { planRelease, runRelease } from "./to-docker/release.js";
 import { resumeDeparture, runDeparture } from "./to-docker/run.js";
+import { parseSiteUrl, recordUrls } from "./verify/index.js";
 
 /** A move that the user has asked for, and the two points at which it involves the user. */
 export interface MoveRequest {
@@ -28,6 +29,8 @@ export interface MoveRequest {
   readonly except?: readonly string[];
   /** The projects are down, and Docker gets them back without their data. */
   readonly release?: boolean;
+  /** Sites whose status the move must keep. */
+  readonly urls?: readonly string[];
   readonly dryRun: boolean;
   readonly showPlan: (rows: readonly Row[]) => Promise<void>;
   /** Called before the first change. Throws to refuse it. */
@@ -52,6 +55,7 @@ export async function moveProjects(
   request: MoveRequest,
 ): Promise<MoveResult> {
   const { direction, dryRun } = request;
+  const urls = (request.urls ?? []).map(parseSiteUrl);
   if (process.getuid?.() !== 0) {
     throw new CliError("cannot move projects: only root can copy their data", {
       hint: "run the command with sudo on Docker's server",
@@ -60,7 +64,7 @@ export async function moveProjects(
   await using _lock = dryRun
     ? undefined
     : await lockDirectory(migrateDirectory(invocation.environment));
-  const session = await openSession(invocation);
+  const session = await openSession(invocation, urls);
   using _interruption = onInterrupt(() => {
     const { move } = session.journal.state;
     if (move && isSwitching(move))
@@ -139,6 +143,8 @@ async function planAndRun<P extends Plan>(
     return plan;
   }
   if (!plan.space.fits) throw noRoomError(plan.space);
+  // A mistake must not show only after the copies.
+  await recordUrls(session.urls);
   if (dryRun) return plan;
 
   const staying = refused.map((name) =>

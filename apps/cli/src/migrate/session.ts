@@ -8,6 +8,7 @@ import type { Invocation } from "../projects/invocation.js";
 import { ownMachine } from "../projects/own-machine.js";
 import { DockerClient, dockerSocketOf } from "./docker/client.js";
 import { type ComposeCommand, findCompose } from "./docker/compose-command.js";
+import { type DaemonSettings, readDaemonSettings } from "./docker/daemon-settings.js";
 import type { DockerInfo } from "./docker/types.js";
 import { Journal } from "./journal/journal.js";
 import type { Move } from "./journal/records.js";
@@ -18,14 +19,21 @@ export interface Session extends Sides {
   readonly context: Context;
   readonly environment: Environment;
   readonly info: DockerInfo;
+  /** The settings of Docker's daemon, unless its file is damaged. */
+  readonly daemonSettings: DaemonSettings | undefined;
   readonly compose: ComposeCommand;
   readonly journal: Journal;
+  /** The sites that the user wants compared, besides those that the move finds. */
+  readonly urls: readonly URL[];
   /** Prints a line. It never fails, because a switch must outlast its terminal. */
   readonly say: (line: string) => void;
 }
 
 /** Connects to both sides and reads the journal. Throws if this Docker's projects cannot move. */
-export async function openSession({ context, environment }: Invocation): Promise<Session> {
+export async function openSession(
+  { context, environment }: Invocation,
+  urls: readonly URL[] = [],
+): Promise<Session> {
   const docker = new DockerClient(dockerSocketOf(environment));
   const info = await docker.info();
   await checkEngine(docker, info);
@@ -41,13 +49,27 @@ export async function openSession({ context, environment }: Invocation): Promise
   for (const { name, adopted } of journal.state.projects) {
     if (adopted) docker.adopted.set(adopted.id, name);
   }
+  const daemonSettings = await readDaemonSettings(docker.socket, info);
   const compose = await findCompose(environment);
   const say = (line: string): void => {
     context.output.say(`${printable(line)}\n`).catch(() => undefined);
   };
   const progress = (line: string): void => say(`  ${line}`);
   const { api } = context;
-  return { api, context, environment, docker, info, compose, machine, journal, say, progress };
+  return {
+    api,
+    context,
+    environment,
+    docker,
+    info,
+    daemonSettings,
+    compose,
+    machine,
+    journal,
+    urls,
+    say,
+    progress,
+  };
 }
 
 /** Records that a step begins, and then announces it. */

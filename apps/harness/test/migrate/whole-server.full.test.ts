@@ -48,7 +48,7 @@ describe.runIf(canRunLightServer)("a lived-in server", LONG, () => {
     const plan = await server.sh(migrate("from-docker"));
     expect(plan).toMatch(/app_plain_1 loses the address 172\.17\.0\.2/);
     expect(plan.match(/loses the address/g)).toHaveLength(1);
-    expect(plan).toMatch(/entered by hand in a proxy are not verified/);
+    expect(plan).toMatch(/name any other with --url/);
     await expectSites();
 
     const processes = () => server.sh("pgrep -f '^/bin/sh /bin/serve'");

@@ -9,6 +9,7 @@ import type { Invocation } from "../../projects/invocation.js";
 export interface MigrateOptions {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly url?: readonly string[];
   /** Only `from-docker` has it. */
   readonly except?: readonly string[];
   /** Only `to-docker` has it. */
@@ -40,12 +41,13 @@ async function migrate(
   options: MigrateOptions,
 ): Promise<void> {
   const { output } = invocation.context;
-  const { dryRun = false, except = [], release = false } = options;
+  const { dryRun = false, except = [], release = false, url: urls = [] } = options;
   const { projects, rows } = await moveProjects(invocation, {
     direction,
     names,
     except,
     release,
+    urls,
     dryRun,
     showPlan: (planned) => output.say(`Plan:\n${rowsText(planned)}`),
     requireConsent: () => requireConsent(options),

@@ -17,6 +17,11 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
       .description(description)
       .option("--dry-run", "print the plan and change nothing")
       .option("-y, --yes", "do not ask for confirmation")
+      .option(
+        "--url <url>",
+        "also compare this site's status before and after; repeatable",
+        collect,
+      )
       .addOption(formatOption());
 
   add(

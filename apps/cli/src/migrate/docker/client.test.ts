@@ -50,6 +50,25 @@ it("gives a stop its container's grace period", async () => {
   }
 });
 
+it.each([
+  ["1.51", 200, ["/containers/a/json"], undefined],
+  ["1.58", 200, ["/containers/a/json", "/v1.51/containers/a/json"], "02:00:00:00:00:01"],
+  ["1.58", 400, ["/containers/a/json", "/v1.51/containers/a/json"], undefined],
+])("asks API %s for a chosen MAC address, with status %i", async (version, status, paths, mac) => {
+  const asked = [];
+  const docker = await connect({}, ({ url }, response) => {
+    asked.push(url);
+    const isOlder = url.startsWith("/v1.51/");
+    const body = isOlder
+      ? { Config: { MacAddress: "02:00:00:00:00:01" }, HostConfig: {} }
+      : { Config: {}, HostConfig: { Umask: 0o77 } };
+    response.writeHead(isOlder ? status : 200, { "api-version": version });
+    response.end(JSON.stringify(body));
+  });
+  const { Config, HostConfig } = await docker.container("a");
+  expect([asked, Config.MacAddress, HostConfig.Umask]).toEqual([paths, mac, 0o77]);
+});
+
 it("kills a silent Compose with the programs that it has started", async () => {
   const directory = folderWith({ docker: "#!/bin/sh\nsleep 600 &\nwait\n" });
   chmodSync(join(directory, "docker"), 0o755);

@@ -17,6 +17,8 @@ import type {
 
 const USUAL_SOCKET = "/var/run/docker.sock";
 const TIMER_MS_MAX = 2 ** 31 - 1;
+/** API 1.51 is the last that has `Config.MacAddress`, and it lacks newer settings such as `Umask`. */
+const LAST_API_WITH_MAC = 51;
 const REFUSED = "docker-refused";
 const NOT_FOUND = "docker-not-found";
 /** The error code for a request whose content Docker rejects, whatever its state. */
@@ -58,6 +60,8 @@ export class DockerClient {
   readonly limits: SilenceLimits;
   /** By ID, the project of each container of `docker run` that moves. It is inspected as a member of that. */
   readonly adopted: Map<string, string> = new Map();
+  /** The minor number of Docker's own API version, which each response names. */
+  #apiMinor = 0;
 
   constructor(socket: string, limits: SilenceLimits = SILENCE_LIMITS) {
     this.socket = socket;
@@ -81,6 +85,7 @@ export class DockerClient {
         cause,
       });
     });
+    this.#apiMinor = Number(/^1\.(\d+)$/.exec(`${response.headers["api-version"]}`)?.[1] ?? 0);
     const status = response.statusCode ?? 500;
     if (status < 400) return response;
     const code = CODES[status] ?? REFUSED;
@@ -120,7 +125,7 @@ export class DockerClient {
   }
 
   async container(id: string): Promise<DockerContainer | undefined> {
-    const found = await this.#find<DockerContainer>(`/containers/${encodeURIComponent(id)}/json`);
+    const found = await this.#inspect(`/containers/${encodeURIComponent(id)}/json`);
     const project = found && this.adopted.get(found.Id);
     return found && project ? asMemberOf(project, found) : found;
   }
@@ -144,6 +149,19 @@ export class DockerClient {
     const holdsName = ({ Name, Labels }: DockerNetwork): boolean =>
       Name === TRIAL_NETWORK || [BLOCK_LABEL, FORMER_ID_LABEL].some((label) => Labels?.[label]);
     return all.filter((network) => !holdsName(network));
+  }
+
+  /** Asks in two versions if Docker's own no longer tells a chosen MAC address from a generated one. */
+  async #inspect(path: string): Promise<DockerContainer | undefined> {
+    const found = await this.#find<DockerContainer>(path);
+    if (found === undefined || this.#apiMinor <= LAST_API_WITH_MAC) return found;
+
+    // The daemon's `min-api-version` may exclude that version.
+    const older = await this.json<DockerContainer>("GET", `/v1.${LAST_API_WITH_MAC}${path}`).catch(
+      ifRefused,
+    );
+    const MacAddress = older?.Config.MacAddress;
+    return MacAddress ? { ...found, Config: { ...found.Config, MacAddress } } : found;
   }
 
   async #find<T>(path: string): Promise<T | undefined> {

@@ -14,6 +14,8 @@ export interface DaemonSettings {
   readonly "dns-search"?: readonly string[];
   readonly "dns-opts"?: readonly string[];
   readonly "default-shm-size"?: string | number;
+  /** In seconds. */
+  readonly "default-stop-timeout"?: number;
   readonly "default-ulimits"?: Readonly<
     Record<string, { readonly Soft: number; readonly Hard: number }>
   >;
@@ -46,6 +48,8 @@ export function settingsOfFlags(args: readonly string[]): DaemonSettings {
     if (values.length > 0) settings[key] = values;
   }
   for (const size of valuesOf(args, "default-shm-size")) settings["default-shm-size"] = size;
+  for (const seconds of valuesOf(args, "default-stop-timeout"))
+    settings["default-stop-timeout"] = Number(seconds);
   if (args.includes("--init") || args.includes("--init=true")) settings["init"] = true;
 
   const ulimits = valuesOf(args, "default-ulimit").map((entry) => {

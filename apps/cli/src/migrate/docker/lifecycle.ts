@@ -44,7 +44,7 @@ export async function retire(
   session: Session,
   containers: readonly DockerContainer[],
 ): Promise<void> {
-  const { docker, journal } = session;
+  const { journal } = session;
   const restarting = containers.filter(
     ({ HostConfig }) => !["", "no"].includes(HostConfig.RestartPolicy.Name),
   );
@@ -56,11 +56,18 @@ export async function retire(
   const dependantsOf = (container: DockerContainer): DockerContainer[] =>
     containers.filter((other) => conditionOn(container, other) !== undefined);
   await forContainers(session, containers, dependantsOf, async (container) => {
-    await docker.call("POST", `/containers/${container.Id}/stop`, {
-      graceMs: graceMsOf(container),
-    });
+    await stopContainer(session, container);
     await syncContainer(session, container.Id);
   });
+}
+
+/** Stops a container, and waits for as long as Docker does. */
+export async function stopContainer(
+  { docker, daemonSettings }: Session,
+  container: DockerContainer,
+): Promise<void> {
+  const graceMs = graceMsOf(container, daemonSettings);
+  await docker.call("POST", `/containers/${container.Id}/stop`, { graceMs });
 }
 
 /** Undoes {@link retire}: restores the restart policies, and starts the containers that ran. */

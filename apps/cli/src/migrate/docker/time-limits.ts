@@ -1,5 +1,6 @@
 // The times for which Docker may stay silent. A hung daemon must not keep the sites down for ever.
 import { CliError } from "../../errors.js";
+import type { DaemonSettings } from "./daemon-settings.js";
 import type { DockerContainer } from "./types.js";
 
 /** The limits on silence, in milliseconds. A transfer may take any time while its bytes flow. */
@@ -29,8 +30,8 @@ export function silenceLimitOf(method: string, path: string, limits: SilenceLimi
 }
 
 /** Returns the time that Docker gives a container to stop. An unlimited one gets that of bulk work. */
-export function graceMsOf({ Config }: DockerContainer): number {
-  const seconds = Config.StopTimeout ?? DEFAULT_GRACE_SECONDS;
+export function graceMsOf({ Config }: DockerContainer, settings: DaemonSettings = {}): number {
+  const seconds = Config.StopTimeout ?? settings["default-stop-timeout"] ?? DEFAULT_GRACE_SECONDS;
   return seconds < 0 ? SILENCE_LIMITS.bulkMs : seconds * 1_000;
 }
 

@@ -117,6 +117,8 @@ export interface DockerHostConfig {
   readonly Runtime?: string;
   readonly LogConfig?: { readonly Type: string; readonly Config: Labels | null };
   readonly UTSMode?: string;
+  /** Since Docker 29.8. */
+  readonly Umask?: number | null;
   readonly CgroupnsMode?: string;
   readonly CgroupParent?: string;
   readonly OomScoreAdj?: number;

@@ -5,7 +5,6 @@ import { loadProject, type Mount, type Project } from "@flotilla/compose";
 import type { Remembered } from "@flotilla/deploy/internal";
 import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
-import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf } from "../docker/labels.js";
 import { readContainerFile } from "../docker/read-file.js";
 import type { DockerContainer, DockerInfo } from "../docker/types.js";
@@ -56,11 +55,10 @@ export async function define(
   containers: readonly DockerContainer[],
   survey: Survey,
 ): Promise<Definition> {
-  const { docker, environment: shell } = session;
+  const { docker, environment: shell, daemonSettings: settings = {} } = session;
   const { inventory, scratch } = survey;
-  const settings = await readDaemonSettings(docker.socket, session.info);
-  const defaults = daemonDefaults(settings ?? {}, session.info);
-  const chosen = containers.map((one) => withChosenCgroupMode(one, settings ?? {}, session.info));
+  const defaults = daemonDefaults(settings, session.info);
+  const chosen = containers.map((one) => withChosenCgroupMode(one, settings, session.info));
   const inspected = await Promise.all(chosen.map((one) => observe(session, one, defaults)));
   const readInside = ({ Id }: DockerContainer, path: string): Promise<string | undefined> =>
     readContainerFile(docker, Id, path);

@@ -5,7 +5,6 @@ import type { Project } from "@flotilla/compose";
 import { CliError } from "../../errors.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
-import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer, DockerNetwork, DockerVolume } from "../docker/types.js";
 import { guardRows } from "../guard/rows.js";
@@ -199,12 +198,11 @@ async function allRows(session: Session, survey: Survey, plan: ArrivalPlan): Pro
   }
   for (const candidate of candidates) rows.push(...(await describe(docker, candidate, volumes)));
   if (candidates.length > 0) {
-    const settings = await readDaemonSettings(docker.socket, info);
     const arriving = candidates.map((candidate) => candidate.moved);
     rows.push(
       ...plan.managers.map(managerRow),
       spaceRow(plan.space),
-      ...daemonRows(settings, info, inventory.all, bridgeLimits(facts.networks)),
+      ...daemonRows(session.daemonSettings, info, inventory.all, bridgeLimits(facts.networks)),
       ...(await guardRows(session, arriving, networks, plan.containers)),
     );
   }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CliError } from "../../errors.js";
 import type { DockerClient } from "../docker/client.js";
 import { nameOf } from "../docker/labels.js";
-import { graceMsOf } from "../docker/time-limits.js";
+import { stopContainer } from "../docker/lifecycle.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { Arrival, MovedProject } from "../journal/records.js";
 import { isAnonymous } from "../plan/as-run/container-mounts.js";
@@ -64,7 +64,8 @@ export async function replaceSelfRemoving(session: Session, move: Arrival): Prom
   for (const project of move.projects) await replace(session, project);
 }
 
-async function replace({ docker, journal }: Session, project: MovedProject): Promise<void> {
+async function replace(session: Session, project: MovedProject): Promise<void> {
+  const { docker, journal } = session;
   const { adopted } = project;
   if (adopted?.twinName === undefined) return;
   const { id, name, twinName } = adopted;
@@ -75,7 +76,7 @@ async function replace({ docker, journal }: Session, project: MovedProject): Pro
     // Docker completes a stop even if this command is killed.
     project.adopted = { ...adopted, isStopping: true };
     await journal.save();
-    await stopAndAwaitRemoval(docker, present);
+    await stopAndAwaitRemoval(session, present);
   }
 
   const twin = await docker.container(twinName);
@@ -136,7 +137,10 @@ async function createTwin(docker: DockerClient, id: string, name: string): Promi
   const endpoints = Object.entries(NetworkSettings.Networks ?? {}).map(
     ([network, { IPAMConfig, Aliases }]) => [network, { IPAMConfig, Aliases }] as const,
   );
-  const first = endpoints.filter(([network]) => network === HostConfig.NetworkMode);
+  // Docker 29 takes a chosen MAC address only from the endpoint.
+  const first = endpoints
+    .filter(([network]) => network === HostConfig.NetworkMode)
+    .map(([network, settings]) => [network, { ...settings, MacAddress: Config.MacAddress }]);
   const hasTag = (await docker.image(Config.Image))?.Id === original.Image;
   const body = {
     ...Config,
@@ -155,11 +159,9 @@ async function createTwin(docker: DockerClient, id: string, name: string): Promi
   }
 }
 
-async function stopAndAwaitRemoval(
-  docker: DockerClient,
-  container: DockerContainer,
-): Promise<void> {
-  await docker.call("POST", `/containers/${container.Id}/stop`, { graceMs: graceMsOf(container) });
+async function stopAndAwaitRemoval(session: Session, container: DockerContainer): Promise<void> {
+  const { docker } = session;
+  await stopContainer(session, container);
   const deadline = performance.now() + REMOVAL_MS;
   while (await docker.container(container.Id)) {
     if (performance.now() > deadline)

@@ -32,7 +32,7 @@ import { creationRounds } from "../plan/creation-order.js";
 import { isOneOff } from "../plan/inventory.js";
 import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
-import { differingAddresses, verifyMove } from "../verify/index.js";
+import { differingAddresses, unchangedAnswers, verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
 import { findIntruders, findOutsiders, refuseIntruders } from "./intruders.js";
 import { replaceSelfRemoving } from "./self-removing.js";
@@ -111,10 +111,14 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
   // Someone may have started the containers that an interrupted move had created.
   if (move.hasCreated)
     await allSettled(move.projects, ({ name }) => stopProject(session.context, name));
-  await retire(session, [
+  const managers = [
     ...(await existingContainers(docker, move.managers)),
     ...containers.filter(isManager),
-  ]);
+  ];
+  await retire(session, managers);
+  // A proxy may have a site for a manager, which ends on purpose. All others still answer.
+  if (move.baseline && !isResumed && managers.some(({ State }) => State.Running))
+    move.baseline = { ...move.baseline, answers: await unchangedAnswers(move.baseline.answers) };
   await replaceSelfRemoving(session, move);
   await retire(
     session,

@@ -3,12 +3,14 @@ import { expect, it } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
 import { folderWith } from "../../../test/folder.js";
 import { settingsOfFlags } from "../docker/daemon-settings.js";
+import { graceMsOf } from "../docker/time-limits.js";
 import { writeAdditions } from "../journal/folders.js";
 import {
   daemonDefaults,
   daemonRows,
   hasDefaultGpus,
   withChosenCgroupMode,
+  withDaemonDefaults,
 } from "./daemon-defaults.js";
 import { bridgeLimits } from "./port-addresses.js";
 
@@ -36,6 +38,22 @@ it("gives each service the defaults that it does not state itself", async () => 
   expect(loaded.own).toMatchObject({ ...own, ulimits: { nofile: 9, core: {} } });
   expect(loaded.side.dns).toBeUndefined();
 });
+
+it.each([0, 120])(
+  "keeps a default-stop-timeout of %i s for containers without their own",
+  (seconds) => {
+    const settings = settingsOfFlags(["dockerd", `--default-stop-timeout=${seconds}`]);
+    const defaults = daemonDefaults(settings, {});
+    expect(defaults).toEqual({ stop_grace_period: `${seconds}s` });
+
+    const containers = [undefined, 5].map((StopTimeout) =>
+      dockerContainer("shop/db", { Config: { StopTimeout } }),
+    );
+    const timeouts = containers.map((one) => withDaemonDefaults(one, defaults).Config.StopTimeout);
+    expect(timeouts).toEqual([seconds, 5]);
+    expect(containers.map((one) => graceMsOf(one, settings))).toEqual([seconds * 1_000, 5_000]);
+  },
+);
 
 it("keeps the log driver none", () => {
   expect(daemonDefaults({}, { LoggingDriver: "none" })).toEqual({ logging: { driver: "none" } });

@@ -34,6 +34,7 @@ export function daemonDefaults(settings: DaemonSettings, info: DockerInfo): Daem
     ([name, { Soft, Hard }]) => [name, { soft: Soft, hard: Hard }],
   );
   const shmSize = settings["default-shm-size"];
+  const stopSeconds = settings["default-stop-timeout"];
   return stated<Service>({
     dns: settings.dns,
     dns_search: settings["dns-search"],
@@ -41,6 +42,7 @@ export function daemonDefaults(settings: DaemonSettings, info: DockerInfo): Daem
     init: settings.init,
     logging: info.LoggingDriver === "none" && { driver: "none" },
     shm_size: shmSize && `${shmSize}`,
+    stop_grace_period: stopSeconds !== undefined && `${stopSeconds}s`,
     ulimits: Object.fromEntries(ulimits),
     security_opt: info.SecurityOptions?.includes(`name=${NO_NEW_PRIVILEGES}`) && [
       NO_NEW_PRIVILEGES,
@@ -67,7 +69,9 @@ export function withDaemonDefaults(
     Init: host.Init ?? defaults.init ?? null,
     SecurityOpt: hasOwnChoice ? options : [...options, ...(defaults.security_opt ?? [])],
   };
-  return { ...container, HostConfig };
+  const grace = defaults.stop_grace_period;
+  const StopTimeout = container.Config.StopTimeout ?? (grace ? Number.parseInt(grace, 10) : null);
+  return { ...container, Config: { ...container.Config, StopTimeout }, HostConfig };
 }
 
 /** Forgets that a container is in the host's cgroup namespace, if the daemon puts all containers there. */

@@ -74,6 +74,7 @@ function settingsOf(project: Project, service: Service, observed: Observed): Com
       typeof grace === "number" ? Math.floor(grace / 1_000) : undefined,
       Config.StopTimeout ?? undefined,
     ],
+    umask: [service.umask, HostConfig.Umask ?? undefined],
     network_mode: [mode === "default" ? actualMode : (mode ?? actualMode), actualMode],
     privileged: [service.privileged === true, HostConfig.Privileged],
     read_only: [service.read_only === true, HostConfig.ReadonlyRootfs],

@@ -59,7 +59,7 @@ export function identityNote(networks: readonly SavedNetwork[]): Row {
   return note(
     "all",
     `${moving}containers keep their names and addresses, unless a note says otherwise`,
-    "sites that were entered by hand in a proxy are not verified, so open them afterwards",
+    "the sites of Traefik, Caddy and nginx are compared; name any other with --url",
   );
 }
 

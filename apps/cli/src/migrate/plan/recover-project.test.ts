@@ -136,6 +136,8 @@ describe("drift", () => {
     ["init", {}, withHost({ Init: true })],
     ["healthcheck", { healthcheck: { interval: "5s" } }, {}],
     ["stop_grace_period", { stop_grace_period: "1m" }, {}],
+    ["umask", {}, withHost({ Umask: 0 })],
+    ["umask", { umask: "0027" }, withHost({ Umask: 0o77 })],
     ["hostname", {}, { Config: { Hostname: "removed" } }],
     ["container_name", {}, { Name: "/renamed" }],
     ["image", { image: undefined, build: "." }, {}],

@@ -1,10 +1,13 @@
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { SavedNetwork } from "../plan/networks.js";
+import { counted } from "../plan/rows.js";
 import type { Direction, Pair, Sides } from "../sides.js";
-import { type RecordedAnswer, recordAnswers } from "./answers.js";
+import { type RecordedAnswer, recordAnswers, recordHostProxies } from "./answers.js";
 import { type DataMount, dataMountsOf } from "./mounts.js";
 import { type Observation, observeDocker, observeFlotilla } from "./observe.js";
+import { listProcesses } from "./processes.js";
+import { recordUrls } from "./urls.js";
 
 /** A container that ran before the move. */
 export interface RecordedContainer extends Pick<Pair, "project" | "service" | "unit"> {
@@ -25,9 +28,9 @@ export interface Baseline {
   readonly answers: readonly RecordedAnswer[];
 }
 
-/** Records the running containers of the side that is about to stop, and the answers of their ports. */
+/** Records the running containers of the side that is about to stop, and the answers of ports and sites. */
 export async function recordBaseline(
-  sides: Sides,
+  sides: Sides & { readonly urls: readonly URL[] },
   direction: Direction,
   pairs: readonly Pair[],
   networks: readonly SavedNetwork[],
@@ -46,7 +49,14 @@ export async function recordBaseline(
     State: { ...container.State, Pid: pid },
   }));
   const subnets = networks.flatMap(({ pool }) => (pool && !pool.driver ? pool.subnet : []));
-  const answers = await recordAnswers(serving, subnets);
+  const answers = [
+    ...(await recordUrls(sides.urls)),
+    ...(await recordAnswers(serving, subnets)),
+    ...(await recordHostProxies(await listProcesses(), subnets)),
+  ];
+  const hosts = [...new Set(answers.flatMap(({ probe }) => probe.host ?? []))].sort();
+  if (hosts.length > 0)
+    sides.progress(`Recorded ${counted(hosts.length, "site")}: ${hosts.join(", ")}`);
 
   const containers: RecordedContainer[] = [];
   for (const [pair, pid] of running) {

@@ -1,7 +1,8 @@
 // Finds the ports of a container on the host's network, which no setting names.
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { readdir, readlink } from "node:fs/promises";
 import { SocketAddress } from "node:net";
 import { endianness } from "node:os";
+import { familyOf, listProcesses, readIfPresent } from "./processes.js";
 
 /** A socket that waits for clients. */
 export interface Listener {
@@ -20,7 +21,8 @@ const TABLES = [
 
 /** Returns the listeners of a process and its descendants. Those of `docker exec` are not among them. */
 export async function listenersOf(pid: number): Promise<Listener[]> {
-  const links = await Promise.all((await withDescendants(pid)).map(openFiles));
+  const family = familyOf(pid, await listProcesses());
+  const links = await Promise.all(family.map((member) => openFiles(member.pid)));
   const open = new Set(links.flat());
 
   const listeners: Listener[] = [];
@@ -44,27 +46,10 @@ export async function ephemeralPorts(): Promise<(port: number) => boolean> {
   return (port) => port >= first && port <= last;
 }
 
-async function withDescendants(pid: number): Promise<number[]> {
-  const parents = new Map<number, number>();
-  for (const entry of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
-    const status = await readIfPresent(`/proc/${entry}/status`);
-    parents.set(Number(entry), Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
-  }
-  const family = new Set([pid]);
-  for (const member of family) {
-    for (const [child, parent] of parents) if (parent === member) family.add(child);
-  }
-  return [...family];
-}
-
 /** A process may exit or close a file at any time. */
 async function openFiles(pid: number): Promise<string[]> {
   const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
   return Promise.all(descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => "")));
-}
-
-function readIfPresent(path: string): Promise<string> {
-  return readFile(path, "utf8").catch(() => "");
 }
 
 /** The kernel prints an address as 32-bit words in the processor's byte order. */

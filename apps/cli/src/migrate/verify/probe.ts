@@ -3,7 +3,7 @@ import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { connect, isIP, isIPv6 } from "node:net";
 
-/** A question to a port of this server. */
+/** A question to a port of this server, or to the host of a URL that the user has given. */
 export interface Probe {
   readonly protocol: "tcp" | "dns" | "http" | "https";
   readonly address: string;
@@ -26,6 +26,17 @@ export function ask(probe: Probe): Promise<Answer> {
   return probe.protocol === "dns" ? askDns(probe) : askHttp(probe);
 }
 
+/** Tells whether an answer is an error, which says nothing about a move. */
+export function isFailure(answer: Answer): boolean {
+  return answer === "none" || answer === 429 || Number(answer) >= 500;
+}
+
+/** Asks twice. Returns undefined for an answer that is an error already, or that changes by itself. */
+export async function steadyAnswer(probe: Probe): Promise<Answer | undefined> {
+  const answer = await ask(probe);
+  return !isFailure(answer) && isSameAnswer(answer, await ask(probe)) ? answer : undefined;
+}
+
 /** Tells whether an answer means the same as an earlier one. A refusal must stay the same refusal. */
 export function isSameAnswer(before: Answer, after: Answer): boolean {
   if (typeof before !== "number") return after !== "none";
@@ -39,6 +50,12 @@ export function isSameAnswer(before: Answer, after: Answer): boolean {
 export function describeProbe(probe: Probe): string {
   const { protocol, host, port, path = "" } = probe;
   return `${protocol}://${host === undefined ? endpointOf(probe) : `${host}:${port}`}${path}`;
+}
+
+/** Describes an answer for messages. */
+export function answerText(answer: Answer): string {
+  if (typeof answer === "number") return `status ${answer}`;
+  return answer === "none" ? "no answer" : "open";
 }
 
 function endpointOf({ address, port }: Probe): string {
@@ -75,7 +92,7 @@ function askHttp({ protocol, address, port, host, path = "/" }: Probe): Promise<
     port,
     path,
     headers: { "user-agent": "flotilla-migrate", ...(host && { host }) },
-    ...(host && !isIP(host) && { servername: host }),
+    ...(host && !isIP(host) && !host.startsWith("[") && { servername: host }),
     // Only the status is read, and nothing confidential is sent.
     rejectUnauthorized: false,
     agent: false,

@@ -8,7 +8,7 @@ import type { RecordedAnswer } from "./answers.js";
 import type { Baseline, RecordedContainer } from "./baseline.js";
 import { expectedDirectory, hasMounted } from "./mounts.js";
 import { type Observation, observeFlotilla, observeReplica } from "./observe.js";
-import { type Answer, ask, describeProbe, isSameAnswer } from "./probe.js";
+import { answerText, ask, describeProbe, isSameAnswer } from "./probe.js";
 import { Uptime } from "./uptime.js";
 import { differingVariables } from "./variables.js";
 
@@ -126,9 +126,4 @@ async function checkAnswer({ probe, answer: before }: RecordedAnswer): Promise<s
   const after = await ask(probe);
   if (isSameAnswer(before, after)) return undefined;
   return `${describeProbe(probe)}: ${answerText(before)} before the move, and ${answerText(after)} now`;
-}
-
-function answerText(answer: Answer): string {
-  if (typeof answer === "number") return `status ${answer}`;
-  return answer === "none" ? "no answer" : "open";
 }

@@ -18,7 +18,12 @@ async function publish(server: Server, port: number, Labels = {}): Promise<Docke
   onTestFinished(() => void server.close());
   const HostPort = String((server.address() as AddressInfo).port);
   const HostConfig = { PortBindings: { [`${port}/tcp`]: [{ HostIp: "", HostPort }] } };
-  return { HostConfig, Mounts: [], Config: { Labels } } as unknown as DockerContainer;
+  return {
+    State: { Pid: 0 },
+    HostConfig,
+    Mounts: [],
+    Config: { Labels },
+  } as unknown as DockerContainer;
 }
 
 it("reports lost sites and lost refusals, but no answer that was broken or unsteady", async () => {

@@ -85,7 +85,7 @@ function processKeys(observed: Observed): Partial<Service> {
   const labels = assignments(Config.Labels).filter((label) => !ENGINE_LABEL.test(label));
   const { Type: driver = "", Config: options } = HostConfig.LogConfig ?? {};
   const hasLogLimit = options?.["max-size"] !== undefined || options?.["max-file"] !== undefined;
-  return stated<Service>({
+  const keys = stated<Service>({
     container_name: chosenName(container),
     restart: policy !== "no" && (retries ? `${policy}:${retries}` : policy),
     environment: ownEntries(Config.Env ?? [], image.Env ?? []),
@@ -100,6 +100,8 @@ function processKeys(observed: Observed): Partial<Service> {
     stop_grace_period: (Config.StopTimeout ?? -1) >= 0 && `${Config.StopTimeout}s`,
     logging: driver === "none" ? { driver } : hasLogLimit && { driver, options },
   });
+  // A mask of 0 is a choice too.
+  return typeof HostConfig.Umask === "number" ? { ...keys, umask: HostConfig.Umask } : keys;
 }
 
 /** Returns the `NAME=VALUE` entries that do not come from the image. The last one of a name counts. */

@@ -190,6 +190,11 @@ it("leaves the password of a share out of the file", async () => {
   expect(text).not.toContain("hunter2");
 });
 
+it.each([0, 0o77])("keeps the umask %i", async (Umask) => {
+  const web = observe("web", { HostConfig: { Umask } });
+  expect((await describeAndLoad(() => [web])).project.services.web.umask).toBe(Umask);
+});
+
 it("keeps the cgroup namespace, unlimited swap and a MAC address, and names the rest", async () => {
   const MacAddress = "02:00:00:00:00:01";
   const web = observe("web", {
