@@ -48,11 +48,11 @@ export async function readEarlier(
 /** A folder has no source. Its units name the directory from which it was first deployed. */
 function folderOrigin(
   project: string,
-  { view, ownership }: EarlierParts,
+  { view, models }: EarlierParts,
 ): { directory: string } | undefined {
   for (const [unit, { value }] of view.units) {
     const origin =
-      ownership.ownerOf("unit", unit) === project && /^Origin=(.+)$/m.exec(value.content);
+      models.get(unit, value).folder === project && /^Origin=(.+)$/m.exec(value.content);
     if (origin) return { directory: decodeURI(origin[1]!) };
   }
   return undefined;

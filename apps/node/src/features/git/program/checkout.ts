@@ -59,7 +59,7 @@ export function arrange(job: Job): Checkout | undefined {
   moveTo(source, directory);
   const place = (path: string): string => resolve(directory, inSource(path));
   const restored = restoreFiles(job, place);
-  addVariables(job, directory);
+  addVariables(job, directory, main === undefined ? lineForPodman : lineForCompose);
 
   const files = main && named && [main, ...named.slice(1)].map((name) => resolve(directory, name));
   const hasOwnProfiles = origin?.profiles?.join() !== origin?.defaultProfiles?.join();
@@ -130,12 +130,8 @@ function restoreFiles(
  * Adds the stored variables to `.env` if the project names that file, as in `env_file`. Otherwise a build or a
  * mount of the directory would publish them in a file that the user has never seen.
  */
-function addVariables({ variables }: Job, directory: string): void {
-  const lines = Object.entries(variables).map(([name, value]) => {
-    const quoted = value.replaceAll(/["$\\]/g, "\\$&").replaceAll("\n", "\\n");
-    return `\n${name}="${quoted}"`;
-  });
-  if (lines.length === 0) return;
+function addVariables({ variables }: Job, directory: string, lineOf: EnvLine): void {
+  if (Object.keys(variables).length === 0) return;
 
   const composeFiles = readdirSync(directory).filter((name) => /^\.ya?ml$/.test(extname(name)));
   const isNamed = [...composeFiles, ...unitFilesIn(directory)]
@@ -143,7 +139,21 @@ function addVariables({ variables }: Job, directory: string): void {
     .some(
       (path) => isFile(path) && /^[^#\n]*[^\w#\n]\.env(?![\w.-])/m.test(readFileSync(path, "utf8")),
     );
-  if (isNamed) appendFileSync(join(directory, ".env"), `${lines.join("")}\n`);
+  if (!isNamed) return;
+  const lines = Object.entries(variables).map(([name, value]) => lineOf(name, value));
+  appendFileSync(join(directory, ".env"), `\n${lines.join("\n")}\n`);
+}
+
+type EnvLine = (name: string, value: string) => string;
+
+function lineForCompose(name: string, value: string): string {
+  return `${name}="${value.replaceAll(/["$\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+}
+
+/** Podman's env files have no quoting, so a value ends with its line. */
+function lineForPodman(name: string, value: string): string {
+  if (!/[\r\n]/.test(value)) return `${name}=${value}`;
+  throw new Error(`the variable ${name} has several lines, which a unit's env file cannot hold`);
 }
 
 function isFile(path: string): boolean {
