@@ -1,6 +1,7 @@
 import { Document, visit } from "yaml";
 import { resolvePlain } from "./document/plain-scalar.js";
 import type { FileObject, Project } from "./model/project.js";
+import type { Service } from "./model/service.js";
 import type { Mapping } from "./model/values.js";
 
 /** The output formats of `docker compose config`. */
@@ -8,7 +9,7 @@ export type ProjectFormat = "json" | "yaml";
 
 /** Paths of the mappings whose keys the user chooses, so that `x-` does not mark an extension. */
 const USER_KEYS = new RegExp(
-  "^/(services|networks|volumes|secrets|configs|models)$|^/x-|" +
+  "^/(services|jobs|networks|volumes|secrets|configs|models)$|^/x-|" +
     "^/[^/]+/[^/]+(/.+)?/(environment|args|labels|annotations|options|driver_opts|sysctls|" +
     "storage_opt|ulimits|depends_on|networks|models|additional_contexts|aux_addresses)$",
 );
@@ -22,8 +23,10 @@ const OPTIONAL_IN_YAML =
  * valid Compose file. The values of secrets and configs that come from variables are left out.
  */
 export function formatProject(project: Project, format: ProjectFormat): string {
-  const { name, services, networks, volumes, models } = project;
+  const { name, networks, volumes, models } = project;
+  const { services, jobs } = asWritten(project.services);
   const sections = {
+    jobs,
     networks,
     volumes,
     secrets: withoutValues(project.secrets),
@@ -41,6 +44,23 @@ export function formatProject(project: Project, format: ProjectFormat): string {
   return (format === "json" ? `${toJson(tree, "")}\n` : toYaml(tree)).replaceAll("$", () => "$$");
 }
 
+/** Undoes the loader's conversion of jobs and `pre_start` hooks to services. */
+function asWritten(all: Mapping<Service>): Record<"services" | "jobs", Mapping<unknown>> {
+  const services = new Map<string, unknown>();
+  const jobs = new Map<string, unknown>();
+  for (const [name, service] of Object.entries(all)) {
+    if (service.triggers) jobs.set(name, { ...service, scale: undefined });
+    else if (service.hook === undefined) {
+      const stated = Object.entries(service.depends_on ?? {}).filter(
+        ([other]) => !all[other]?.hook,
+      );
+      const dependencies = stated.length > 0 ? Object.fromEntries(stated) : undefined;
+      services.set(name, { ...service, depends_on: dependencies });
+    }
+  }
+  return { services: Object.fromEntries(services), jobs: Object.fromEntries(jobs) };
+}
+
 function withoutValues(definitions: Mapping<FileObject>): Mapping<unknown> {
   return Object.fromEntries(
     Object.entries(definitions).map(([key, definition]) => [
@@ -55,7 +75,9 @@ function adapt(value: unknown, path: string, format: ProjectFormat): unknown {
   if (Array.isArray(value)) return value.map((item, i) => adapt(item, `${path}/${i}`, format));
   if (typeof value !== "object" || value === null) return value;
   const hasUserKeys = USER_KEYS.test(path);
-  const isUlimit = /^\/services\/[^/]+(\/build)?\/ulimits\/[^/]+$/.test(path);
+  const isUlimit = /^\/(services|jobs)\/[^/]+(\/build|\/pre_start\/\d+)?\/ulimits\/[^/]+$/.test(
+    path,
+  );
   const entries = Object.entries(
     isUlimit && format === "yaml" ? { soft: 0, hard: 0, ...value } : value,
   );

@@ -3,6 +3,7 @@ import { applyProjectDefaults } from "./assemble/defaults.js";
 import { discover } from "./assemble/discover.js";
 import { applyEngineDefaults } from "./assemble/engine-defaults.js";
 import { applyEnvFiles } from "./assemble/env-files.js";
+import { addJobsToServices, serviceOfJob } from "./assemble/jobs.js";
 import { mergeDocuments } from "./assemble/merge-files.js";
 import { projectName } from "./assemble/project-name.js";
 import { withUsedResources } from "./assemble/references.js";
@@ -11,6 +12,7 @@ import { type Dict, entriesAt, get, locate, type Node, type Scalar } from "./doc
 import { parseYaml } from "./document/parse-yaml.js";
 import { ComposeError } from "./errors.js";
 import type { FileObject, Project } from "./model/project.js";
+import type { Service } from "./model/service.js";
 import type { Mapping } from "./model/values.js";
 import type { LoadOptions } from "./options.js";
 import { composeFile } from "./schema/compose-file.js";
@@ -45,8 +47,9 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
       hint: 'add a "services:" section',
     });
   }
+  addJobsToServices(root);
   applyEngineDefaults(root, scope);
-  applyProjectDefaults(root, name, scope.lookup);
+  applyProjectDefaults(root, name, scope);
   checkResources(root);
 
   const services = entriesAt(root, "services");
@@ -59,12 +62,19 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
     scope,
   );
 
-  const model = write(composeFile, root, []) as Partial<Project>;
+  const { jobs = {}, ...model } = write(composeFile, root, []) as Partial<Project> & {
+    readonly jobs?: Mapping<Service>;
+  };
   const project = withUsedResources({
     ...model,
     name,
     services: Object.fromEntries(
-      Object.entries(model.services ?? {}).filter(([key]) => selected.has(key)),
+      Object.entries(model.services ?? {})
+        .filter(([key]) => selected.has(key))
+        .map(([key, service]) => [
+          key,
+          Object.hasOwn(jobs, key) ? serviceOfJob(jobs[key]!) : service,
+        ]),
     ),
     networks: model.networks ?? {},
     volumes: model.volumes ?? {},

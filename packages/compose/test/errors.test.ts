@@ -190,8 +190,3 @@ it("loads a damaged file or throws a ComposeError with a hint", async () => {
     { seed: 1, numRuns: 40 },
   );
 });
-
-it("points from Compose's jobs to their replacement", async () => {
-  const { hint } = await refusal({ "compose.yaml": "jobs: { a: { image: a } }\n" });
-  expect(hint).toContain("x-flotilla.job or x-flotilla.schedule");
-});

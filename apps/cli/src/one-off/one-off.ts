@@ -23,6 +23,8 @@ export interface Attachment {
   readonly interactive?: boolean | undefined;
   readonly tty?: boolean | undefined;
   readonly quiet?: boolean | undefined;
+  /** The stream that gets all of its output. */
+  readonly onlyStream?: "stderr" | undefined;
   readonly copies: readonly CopiedPath[];
 }
 
@@ -34,7 +36,7 @@ const POLL_MS = 100;
 export async function runOneOff(
   context: Context,
   given: PostRun,
-  { interactive = false, tty = false, quiet = false, copies }: Attachment,
+  { interactive = false, tty = false, quiet = false, onlyStream, copies }: Attachment,
 ): Promise<void> {
   const { api, note } = context;
   const hasCopies = copies.length > 0;
@@ -71,7 +73,11 @@ export async function runOneOff(
     else if (event.type === "attached") await onAttached();
     else if (event.type === "reattached") onReattached(event.inputBytes);
     else if (event.type !== "data") await progress.onProgress(event);
-    else await abortable(writeStandard(event.stream, Buffer.from(event.data, "base64")), signal);
+    else
+      await abortable(
+        writeStandard(onlyStream ?? event.stream, Buffer.from(event.data, "base64")),
+        signal,
+      );
   }
 
   // After the first signal the default handlers apply again, so a second one ends the command.

@@ -15,10 +15,11 @@ import {
   textAt,
 } from "../document/node.js";
 import { absolutePath, type Scope } from "../schema/shape.js";
+import { addPreStartJobs } from "./pre-start.js";
 
 /** Applies the defaults that depend on the directory or variables of a possibly included project. */
 export function applyScopeDefaults(root: Node, scope: Scope): void {
-  for (const service of entriesAt(root, "services").values()) {
+  for (const [, service] of [...entriesAt(root, "services"), ...entriesAt(root, "jobs")]) {
     setDefault(get(service, "build"), "context", scope.directory);
   }
   for (const volume of entriesAt(root, "volumes").values()) {
@@ -43,9 +44,16 @@ export function applyScopeDefaults(root: Node, scope: Scope): void {
 }
 
 /** Applies the defaults of the whole project: names, the default network and implied dependencies. */
-export function applyProjectDefaults(root: Dict, project: string, lookup: Lookup): void {
-  for (const service of entriesAt(root, "services").values()) {
-    if (service.kind === "dict") completeService(service, lookup);
+export function applyProjectDefaults(
+  root: Dict,
+  project: string,
+  { lookup, session }: Scope,
+): void {
+  const services = entriesAt(root, "services");
+  for (const service of services.values()) completeService(service, lookup);
+  // A hook inherits from the complete service, and may have keys of its own to complete.
+  for (const job of addPreStartJobs(root, project, session)) completeService(job, lookup);
+  for (const service of services.values()) {
     if (get(service, "networks", "default") !== undefined) {
       setDefault(child(root, "networks"), "default", null);
     }
@@ -62,7 +70,8 @@ export function applyProjectDefaults(root: Dict, project: string, lookup: Lookup
   }
 }
 
-function completeService(service: Dict, lookup: Lookup): void {
+function completeService(service: Node, lookup: Lookup): void {
+  if (service.kind !== "dict") return;
   const hasOwnNetworking = service.entries.has("network_mode") || service.entries.has("provider");
   if (!hasOwnNetworking && entriesAt(service, "networks").size === 0) {
     setDefault(child(service, "networks"), "default", null);

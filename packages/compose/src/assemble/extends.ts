@@ -13,11 +13,11 @@ import {
 import { parseYaml } from "../document/parse-yaml.js";
 import { ComposeError, type SourceLocation } from "../errors.js";
 import { LIMITS } from "../limits.js";
-import { service as serviceShape } from "../schema/service.js";
+import { job as jobShape, service as serviceShape } from "../schema/service.js";
 import { invalid, merge, read, type Scope } from "../schema/shape.js";
 import { suggest } from "../suggest.js";
 
-/** The services of one file. */
+/** The services or the jobs of one file. */
 interface Source {
   readonly file: string;
   readonly names: ReadonlySet<string>;
@@ -25,9 +25,17 @@ interface Source {
   readonly resolved: Map<string, Node>;
 }
 
-/** Merges each service of a document with the service that it extends, in place. */
+const SHAPES = { services: serviceShape, jobs: jobShape };
+type Section = keyof typeof SHAPES;
+
+/** Merges each service and job of a document with the one that it extends, in place. */
 export async function applyExtends(document: Dict, scope: Scope): Promise<void> {
-  const services = entriesAt(document, "services");
+  await extendSection(document, "services", scope);
+  await extendSection(document, "jobs", scope);
+}
+
+async function extendSection(document: Dict, section: Section, scope: Scope): Promise<void> {
+  const services = entriesAt(document, section);
   const own: Source = {
     file: document.at.file,
     names: new Set(services.keys()),
@@ -50,12 +58,13 @@ export async function applyExtends(document: Dict, scope: Scope): Promise<void> 
     checkChain("extends", chain, link, location);
     const [file, baseName] = [textAt(reference, "file"), textAt(reference, "service")];
     if (baseName === undefined) {
-      throw invalid(reference, ["services", name, "extends"], "has no service", 'add "service:"');
+      throw invalid(reference, [section, name, "extends"], "has no service", 'add "service:"');
     }
-    if (file && !others.has(file)) others.set(file, await readSource(file, reference, scope));
+    if (file && !others.has(file))
+      others.set(file, await readSource(file, section, reference, scope));
     const from = file ? others.get(file)! : source;
     if (!from.names.has(baseName)) {
-      const message = `service ${name} extends "${baseName}", which ${from.file} does not define`;
+      const message = `${section.slice(0, -1)} ${name} extends "${baseName}", which ${from.file} does not define`;
       const hint = suggest(baseName, from.names, 'define it, or name its file with "file:"');
       throw new ComposeError("undefined-reference", message, { location, hint });
     }
@@ -66,7 +75,11 @@ export async function applyExtends(document: Dict, scope: Scope): Promise<void> 
       [...service.entries].filter(([key]) => key !== "extends"),
       service.at,
     );
-    const result = { ...merge(serviceShape, settle(base), rest), at: service.at, tag: service.tag };
+    const result = {
+      ...merge(SHAPES[section], settle(base), rest),
+      at: service.at,
+      tag: service.tag,
+    };
     source.resolved.set(name, result);
     return result;
   };
@@ -97,7 +110,12 @@ export function checkChain(
 }
 
 /** Reads another file. Its paths are relative to it, and only the services in use are checked. */
-async function readSource(file: string, reference: Node, outer: Scope): Promise<Source> {
+async function readSource(
+  file: string,
+  section: Section,
+  reference: Node,
+  outer: Scope,
+): Promise<Source> {
   const { session, lookup } = outer;
   const text = await session.read(file, { role: "extended file", location: reference.at });
   const documents = parseYaml(text, file, session).map((root) =>
@@ -106,12 +124,12 @@ async function readSource(file: string, reference: Node, outer: Scope): Promise<
   const scope = { ...outer, directory: dirname(file) };
   return {
     file,
-    names: new Set(documents.flatMap((root) => [...entriesAt(root, "services").keys()])),
+    names: new Set(documents.flatMap((root) => [...entriesAt(root, section).keys()])),
     service: (name) =>
       documents
-        .flatMap((root) => get(root, "services", name) ?? [])
-        .map((node) => read(serviceShape, node, ["services", name], scope))
-        .reduce((base, override) => merge(serviceShape, base, override)),
+        .flatMap((root) => get(root, section, name) ?? [])
+        .map((node) => read(SHAPES[section], node, [section, name], scope))
+        .reduce((base, override) => merge(SHAPES[section], base, override)),
     resolved: new Map(),
   };
 }

@@ -10,6 +10,7 @@ import { readExtension, writeStore } from "./extension.js";
 import { writeHooks } from "./hooks.js";
 import { writeImage } from "./image.js";
 import { writeIngress } from "./ingress.js";
+import { checkPreStart, writeRunRestriction } from "./jobs.js";
 import { checkServiceKeys } from "./key-support.js";
 import { writeLabels } from "./labels.js";
 import { updatePolicy, writeDependencies, writeHealth, writeRestart } from "./lifecycle.js";
@@ -84,7 +85,7 @@ function openService(
   const service = shared.project.services[name]!;
   const unit = new UnitWriter(shared.report, name, pod && ((...line) => pod.take(name, ...line)));
   const extension = readExtension(service, unit);
-  const isJob = shared.awaitedJobs.has(name) || extension.job === true;
+  const isJob = shared.awaitedJobs.has(name) || extension.job === true || !!service.triggers;
   return {
     ...shared,
     name,
@@ -129,6 +130,8 @@ async function writeService(context: ServiceContext): Promise<Draft> {
 
   writeHealth(context);
   writeHooks(context);
+  checkPreStart(context);
+  writeRunRestriction(context);
   writeRestart(context);
   writeResources(context);
   writePlacement(context);

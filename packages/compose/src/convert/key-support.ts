@@ -59,7 +59,7 @@ const SERVICE: Rules<Service> = {
   ...all(REMOVE, "models", "provider"),
   use_api_socket: { refused: "give the service a token for Flotilla's API: flotilla token create" },
   ...all("converted", "gpus", "device_cgroup_rules", "post_start", "pre_stop"),
-  pre_start: { refused: "use a job with depends_on, or the entrypoint" },
+  ...all("converted", "pre_start", "hook", "triggers"),
   domainname: { refused: "put the full name in hostname" },
   external_links: { refused: "join the other project's network with external: true" },
   cgroup: { ...REMOVE, except: /^(host|private)$/ },

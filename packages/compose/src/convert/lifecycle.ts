@@ -89,7 +89,8 @@ export function writeDependencies({ project, service, unit }: ServiceContext): S
     service.depends_on,
   )) {
     const other = project.services[name];
-    if (other !== undefined && replicasOf(other) === 0) continue;
+    // A service that is scaled up from 0 must not start without its hooks.
+    if (other !== undefined && replicasOf(other) === 0 && !other.hook) continue;
     const state = STATES[condition];
     if (state === "completed" && other?.deploy?.mode === "global") {
       unit.refuse(

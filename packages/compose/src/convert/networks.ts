@@ -64,7 +64,7 @@ function writeAttachments(context: ServiceContext): void {
   const { name, service, unit } = context;
   const networks = joinedNetworks(context);
   for (const { key, name: network, internal } of networks) {
-    const hasOwnName = !hasNameEverywhere(service) && hasNameOn(service, key);
+    const hasOwnName = !service.hook && !hasNameEverywhere(service) && hasNameOn(service, key);
     const aliases = [...(hasOwnName ? [name] : []), ...(service.networks?.[key]?.aliases ?? [])];
     const invalid = [network, ...aliases].find((one) => !NAME.test(one));
     if (invalid !== undefined) {
@@ -112,6 +112,8 @@ function writeLinks({ project, service, unit }: ServiceContext): void {
 /** Writes the names under which other containers reach this one on all of its networks. */
 function writeAliases({ name, service, oneOff, unit }: ServiceContext): void {
   if (oneOff?.command === "compose" && !oneOff.useAliases) return;
+  // A hook has its service's hostname, but must not get that service's connections.
+  if (service.hook) return;
   const isGeneratedName = oneOff?.command === "docker" && !oneOff.isNamed;
   const isNameShared = hasNameEverywhere(service);
   if (isNameShared && !isGeneratedName) unit.plain("Container.NetworkAlias", name, []);

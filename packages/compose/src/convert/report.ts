@@ -53,7 +53,7 @@ export class Report {
 
   /** Records the first problem of a key. */
   refuse(path: KeyPath, message: string, hint?: string): void {
-    const key = formatKeyPath(path);
+    const key = this.#keyOf(path);
     if (!this.#problems.has(key)) this.#problems.set(key, { path, message, hint });
   }
 
@@ -64,7 +64,7 @@ export class Report {
     const [first] = problems;
     if (first === undefined) return;
     const refusals = problems.map(({ path, message, hint }) => ({
-      key: formatKeyPath(path),
+      key: this.#keyOf(path),
       message,
       hint,
       location: locate(path),
@@ -74,20 +74,35 @@ export class Report {
       const options = { location: locate(first.path), hint: first.hint, refusals };
       throw new ComposeError(
         "unsupported",
-        `${formatKeyPath(first.path)}: ${first.message}`,
+        `${this.#keyOf(first.path)}: ${first.message}`,
         options,
       );
     }
     const details = problems.flatMap(({ path, message, hint }) => [
-      `${formatLocation(locate(path))}: ${formatKeyPath(path)}: ${message}`,
+      `${formatLocation(locate(path))}: ${this.#keyOf(path)}: ${message}`,
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]);
     const message = `cannot run project ${name}: it has ${problems.length} problems`;
     throw new ComposeError("unsupported", message, { details, refusals });
   }
 
+  /** Names a key as the file does, which has jobs and hooks in other places than the project. */
+  #keyOf(path: KeyPath): string {
+    const [section, name = "", ...rest] = path;
+    const service = section === "services" ? this.#project.services[name] : undefined;
+    if (service?.triggers) return formatKeyPath(["jobs", name, ...rest]);
+    if (service?.hook === undefined) return formatKeyPath(path);
+    return formatKeyPath([
+      "services",
+      service.hook.service,
+      "pre_start",
+      service.hook.index,
+      ...rest,
+    ]);
+  }
+
   #notice(kind: Notice["kind"], path: KeyPath, message: string, noticeClass: NoticeClass): void {
-    const key = formatKeyPath(path);
+    const key = this.#keyOf(path);
     this.#notices.set(key, {
       kind,
       class: noticeClass,

@@ -18,7 +18,10 @@ export interface Warning {
  */
 export interface Project extends Extensions {
   readonly name: string;
-  /** The services that the active profiles and the `services` option select. */
+  /**
+   * The services that the active profiles and the `services` option select. The entries of `jobs` and of
+   * `pre_start` are services too, with the key `triggers` or `hook`.
+   */
   readonly services: Mapping<Service>;
   /** Like the next three sections, this has only the entries that `services` use. */
   readonly networks: Mapping<Network>;

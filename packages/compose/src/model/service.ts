@@ -105,10 +105,36 @@ export interface Service extends Extensions {
   readonly volumes?: readonly Mount[];
   readonly volumes_from?: readonly string[];
   readonly working_dir?: string;
-  readonly pre_start?: readonly Hook[];
+  /** As written. Each is also a service of the project, with `hook` and all that it inherits. */
+  readonly pre_start?: readonly PreStartHook[];
   readonly post_start?: readonly Hook[];
   readonly pre_stop?: readonly Hook[];
+  /** Present if the service stands for an entry of `jobs`. Without a schedule, its `scale` is 0. */
+  readonly triggers?: Triggers;
+  /** Present if the service stands for an entry of another's `pre_start`. That one depends on it. */
+  readonly hook?: { readonly service: string; readonly index: number };
 }
+
+/** The events that start an entry of `jobs`. */
+export interface Triggers extends Extensions {
+  /** If false, `run` refuses the job. */
+  readonly manual?: boolean;
+  readonly schedule?: readonly Schedule[];
+}
+
+/** A schedule of a job. */
+export interface Schedule extends Extensions {
+  readonly cron: string;
+  /** An IANA name. The default is UTC. */
+  readonly timezone?: string;
+  /** What follows a time that comes during a run. The default is `forbid`. */
+  readonly concurrency?: "forbid" | "queue";
+  /** What follows the times that passed during an outage. The default is `one`. */
+  readonly missed_fires?: "one" | "skip";
+}
+
+/** A container that runs to completion before its service starts. It may have all keys of a container. */
+export type PreStartHook = Hook & Partial<Service>;
 
 /** How to build a service's image. */
 export interface Build extends Extensions {

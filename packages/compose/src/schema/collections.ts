@@ -240,13 +240,9 @@ function isEmpty(value: unknown): boolean {
 
 function unknownKey(key: string, node: Node, path: KeyPath, known: Map<string, Shape>): Error {
   const isService = path.length === 0 && (textAt(node, "image") ?? textAt(node, "build"));
-  const usual = isService
+  const hint = isService
     ? 'indent services below a top-level "services:" key'
     : suggest(key, known.keys(), 'check its indentation, or start a custom key with "x-"');
-  const isJobs = path.length === 0 && key === "jobs" && !isService;
-  const hint = isJobs
-    ? "make each job a service with x-flotilla.job or x-flotilla.schedule"
-    : usual;
   const place = path.length === 0 ? "at the top level" : `in ${formatPath(path)}`;
   return new ComposeError("unknown-key", `unknown key "${key}" ${place}`, {
     location: node.at,

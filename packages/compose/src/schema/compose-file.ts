@@ -13,7 +13,7 @@ import {
   textOrEmpty,
 } from "./collections.js";
 import { boolean, composePath, count, filePath, kept, string } from "./scalars.js";
-import { service } from "./service.js";
+import { job, service } from "./service.js";
 import { invalid, merge, type Shape } from "./shape.js";
 
 const options = mapOf(textOrEmpty);
@@ -124,6 +124,7 @@ const include = object({
 /** The top-level keys that hold named definitions. */
 export const SECTIONS = [
   "services",
+  "jobs",
   "networks",
   "volumes",
   "secrets",
@@ -136,6 +137,7 @@ export const composeFile: Shape = object({
   version: anything,
   name: string,
   include: listOf(short(include, (path) => ({ path }))),
+  jobs: section(job),
   services: section(service),
   networks: section(resource(network)),
   volumes: section(resource(volume)),

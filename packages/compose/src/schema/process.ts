@@ -77,15 +77,17 @@ export const ulimits: Shape = mapOf({
     node.kind === "dict" ? softAndHard.write(node, path) : (node as Scalar).value || {},
 });
 
+/** The keys of all hooks, in the order in which Docker Compose prints them. */
+export const hookFields: Readonly<Record<string, Shape>> = {
+  command,
+  image: string,
+  user: string,
+  privileged: boolean,
+  working_dir: string,
+  environment,
+};
+
 export const hook: Shape = object(
-  {
-    command,
-    image: string,
-    user: string,
-    privileged: boolean,
-    working_dir: string,
-    environment,
-    per_replica: boolean,
-  },
+  { ...hookFields, per_replica: boolean },
   { defaults: { command: null } },
 );

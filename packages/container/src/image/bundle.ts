@@ -29,6 +29,7 @@ export interface ContainerState {
   /** The paths at which it has shares. */
   readonly shares?: readonly string[];
   readonly workingDirectory: string;
+  readonly umask?: number;
   readonly capabilities: Capabilities;
   readonly noNewPrivileges: boolean;
   readonly limits: NonNullable<ProcessSpec["limits"]>;

@@ -24,7 +24,7 @@ export function processConfig(
   const files = state.limits["NOFILE"];
   return {
     terminal,
-    user: { uid, gid, additionalGids, umask: spec.umask ?? 0o022 },
+    user: { uid, gid, additionalGids, umask: spec.umask ?? state.umask ?? 0o022 },
     args,
     env: [...environmentEntries({ ...spec, environment }), ...listenerVariables(spec)],
     cwd: state.workingDirectory,

@@ -154,6 +154,7 @@ async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
     ...(start.pod !== undefined && { isInPod: true }),
     ...(shares.length > 0 && { shares: shares.map(({ path }) => resolve(path)) }),
     workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
+    ...(spec.umask !== undefined && { umask: spec.umask }),
     capabilities: capabilitiesOf(container, {
       isConfined: isMapped || container.network !== "host",
       mayCreateDevices: isMapped || hasDeviceRules,

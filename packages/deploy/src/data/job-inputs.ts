@@ -33,6 +33,8 @@ export async function readJobFiles(sources: JobSources): Promise<ReadonlyMap<str
   for (const { service, mode, timer, instances } of services) {
     const roots = binds.flatMap((bind) => (bind.services.includes(service) ? bind.source : []));
     if (mode !== "job" || timer !== undefined || roots.length === 0) continue;
+    // A hook mounts its service's data, which changes all the time.
+    if (project.services[service]?.hook) continue;
 
     const { digest } = await scan(roots, pathsWrittenByOthers(project, service));
     const haveChanged = units.some(

@@ -2,6 +2,7 @@
 import { markPromiseAsHandled } from "node:util";
 import type { SubmittedDeployment } from "@flotilla/client";
 import type { DeployContext } from "../context.js";
+import { DeployError } from "../errors.js";
 import type { DeployOptions } from "../options.js";
 import type { PlanContext, Proposal, Source } from "../pipeline/source.js";
 import { type Selection, selectServices } from "../project/selection.js";
@@ -59,6 +60,7 @@ async function propose(
   selection: Selection,
   settings: UpSettings,
 ): Promise<ComposeProposal> {
+  refuseManualJobs(selection);
   const converted = await readProject(context, selection, settings);
   context.signal?.throwIfAborted();
   await context.requireTurn();
@@ -84,6 +86,18 @@ async function propose(
     onSubmitted: (submitted) =>
       context.report({ type: "replanned", plan: finalPlan(planned, submitted, settings) }),
   };
+}
+
+/** Throws if a named service is a job without a schedule, which `up` would not run. */
+function refuseManualJobs({ project, names }: Selection): void {
+  const job = names.find((name) => {
+    const { triggers } = project.services[name] ?? {};
+    return triggers !== undefined && triggers.schedule === undefined;
+  });
+  if (job === undefined) return;
+  throw new DeployError("invalid-argument", `cannot start ${job}: it is a job without a schedule`, {
+    hint: `flotilla compose run ${job}`,
+  });
 }
 
 /** Throws if the cluster cannot run a plan. Adds the consequences that only the client can see. */

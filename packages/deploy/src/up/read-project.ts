@@ -78,7 +78,9 @@ export async function readProject(
 
   // Convert the whole project, because each service's unit depends on the others.
   const isNamed = (service: string): boolean =>
-    names.length === 0 ? !inactiveMembers.includes(service) : names.includes(service);
+    names.length === 0
+      ? !inactiveMembers.includes(service)
+      : names.includes(service) || names.includes(project.services[service]?.hook?.service ?? "");
   const isForced = (service: string): boolean =>
     settings.forceRecreate === true && isNamed(service);
   const { copy } = settings;
@@ -162,6 +164,11 @@ function scaled(project: Project, replicas: ReadonlyMap<string, number>): Projec
       });
     }
     services[name] = { ...service, scale };
+  }
+  // A hook runs once, unless its service has no replica.
+  for (const [name, service] of Object.entries(services)) {
+    const scale = service.hook && replicas.get(service.hook.service);
+    if (scale !== undefined) services[name] = { ...service, scale: Math.min(scale, 1) };
   }
   return { ...project, services };
 }

@@ -6,6 +6,9 @@ export const UPLOAD_DIRECTORY = "flotilla-compose";
 /** The shell script that makes the missing source of a bind mount, `$0`, a directory. */
 export const CREATE_DIRECTORY = 'test -e "$0" || mkdir -p "$0"';
 
+/** The label of a job that `compose run` starts only if it has the Compose file. */
+export const NEEDS_FILES_LABEL = "flotilla.run-needs-files";
+
 /** Ends the name of a volume that holds one version of an upload. */
 const UPLOAD_VERSION = /\.v[0-9a-f]{16}$/;
 

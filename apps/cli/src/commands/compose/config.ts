@@ -63,14 +63,20 @@ export function addConfig(compose: Command, environment: Environment): void {
 function itemsOf(list: List, project: Project, services: string[]): readonly string[] {
   switch (list) {
     case "services":
-      return services;
+      return services.filter(
+        (name) => !project.services[name]?.triggers && !project.services[name]?.hook,
+      );
     case "volumes":
     case "networks":
       return Object.keys(project[list]);
     case "profiles":
       return project.profiles;
     case "images":
-      return services.map((name) => project.services[name]?.image ?? `${project.name}-${name}`);
+      return services.flatMap((name) => {
+        const { image = `${project.name}-${name}`, hook, build } = project.services[name]!;
+        const isOfService = hook && (build || image === project.services[hook.service]?.image);
+        return isOfService ? [] : image;
+      });
     case "environment":
       return Object.entries(project.environment)
         .map(([name, value]) => `${name}=${value}`)

@@ -151,6 +151,7 @@ function addImages(compose: Command, action: VerbAction): void {
   compose
     .command("push [services...]")
     .description("push the images of services that have both build and image")
+    .option("--ignore-missing", "skip the images that the cluster does not have")
     .option("--ignore-push-failures", "exit with 0 even if an image cannot be pushed")
     .option(...DEPENDENCIES)
     .option(...QUIET)

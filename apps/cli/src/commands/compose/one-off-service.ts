@@ -75,7 +75,8 @@ function overridden(service: Service, oneOff: OneOff): Service {
   const { entrypoint, user, workdir, publish = [], capAdd = [], capDrop = [] } = options;
   const { restart: _restart, depends_on: _needs, scale: _scale, deploy, ...rest } = service;
   // The service's own container has that address.
-  const { mac_address: _mac, ...kept } = rest;
+  const { mac_address: _mac, ...own } = rest;
+  const { pre_start: _hooks, triggers: _triggers, ...kept } = own;
   const { machine, metadata, sticky, store } = (service["x-flotilla"] ?? {}) as Record<
     string,
     unknown

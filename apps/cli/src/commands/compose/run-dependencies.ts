@@ -39,7 +39,11 @@ export async function provideDependencies(
   images: ImageOptions,
 ): Promise<void> {
   const { context } = invocation;
-  const needed = dependencyOrder(project).filter((name) => selected.has(name) && name !== service);
+  const needed = dependencyOrder(project).filter((name) => {
+    const { triggers, hook } = project.services[name]!;
+    // The caller runs the jobs, and a one-off container has no hooks.
+    return selected.has(name) && name !== service && !triggers && hook?.service !== service;
+  });
   if (needed.length === 0) return;
   const [units, machines] = await Promise.all([context.api.units(), context.api.machines()]);
   const deployed = deployedServices(units, project.name);

@@ -16,6 +16,7 @@ import type { Invocation } from "../../projects/invocation.js";
 import { ownMachine } from "../../projects/own-machine.js";
 import { labelsOf, type RunInServiceOptions } from "./one-off-service.js";
 import { startDeployed } from "./run-dependencies.js";
+import { requireRulesInUnit } from "./run-jobs.js";
 
 /** A one-off container that the cluster can run. */
 export interface PreparedRun {
@@ -37,7 +38,9 @@ export async function prepareDeployed(
   refuseFileOptions(options);
   const given = (options.volume ?? []).map((text) => parseRunMount(text, process.cwd()));
   const request = { ...overridesOf(options), service, command };
-  const { dependencies, machine, mountTargets } = await deployments.oneOff(project, request);
+  const derived = await deployments.oneOff(project, request);
+  const { dependencies, machine, mountTargets } = derived;
+  requireRulesInUnit(service, derived.content);
 
   if (options.deps) {
     const names = dependencies.map((each) => each.service);

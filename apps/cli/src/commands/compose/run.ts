@@ -5,8 +5,8 @@ import { dockerContainers } from "@flotilla/client/internal/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import type { BindPlan } from "@flotilla/compose/convert";
 import { bindMountsOf } from "@flotilla/compose/internal";
-import type { Selection } from "@flotilla/deploy/internal";
-import { CliError } from "../../errors.js";
+import type { ImageOptions, Selection } from "@flotilla/deploy/internal";
+import { CliError, Exit } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
 import { refuseReturned } from "../../migrate/guard/returned.js";
 import { runOneOff } from "../../one-off/one-off.js";
@@ -39,6 +39,7 @@ import {
 import { type ProvidedService, provideService } from "./provide.js";
 import { provideDependencies, removeOrphans } from "./run-dependencies.js";
 import { type PreparedRun, prepareDeployed } from "./run-deployed.js";
+import { jobsBefore, refuseForbiddenJobs } from "./run-jobs.js";
 
 /** `flotilla compose run`. Only the container writes to standard output. */
 export async function runInService(
@@ -46,13 +47,67 @@ export async function runInService(
   args: readonly string[],
   options: RunInServiceOptions,
 ): Promise<void> {
+  const [service = ""] = args;
+  const selection = await loadIfPresent(withOutputOnStderr(given), service);
+  if (selection) await provideNeeds(withOutputOnStderr(given), selection, service, options);
+  // As under Docker Compose, a job leaves no container behind.
+  const isJob = selection?.project.services[service]?.triggers !== undefined;
+  await runContainer(
+    given,
+    selection,
+    args,
+    isJob && !options.detach ? { ...options, rm: true } : options,
+  );
+}
+
+function withOutputOnStderr({ context, ...rest }: Invocation): Invocation {
+  const output = context.output.writingBy(async (text) => void process.stderr.write(text));
+  return { ...rest, context: { ...context, output } };
+}
+
+/** Starts the services that a one-off container depends on, and then runs the jobs. */
+async function provideNeeds(
+  invocation: Invocation,
+  selection: Selection,
+  service: string,
+  options: RunInServiceOptions,
+): Promise<void> {
+  const { context } = invocation;
+  const { project } = selection;
+  await refuseReturned(invocation, project);
+  // A mistake in an option must start nothing.
+  for (const text of options.volume ?? []) parseRunMount(text, project.directory);
+  const jobs = options.deps ? jobsBefore(selection, service) : [];
+  refuseForbiddenJobs(project, [service, ...jobs]);
+
+  const images = imageOptionsOf(options);
+  if (options.removeOrphans) await removeOrphans(context, project);
+  if (options.deps) await provideDependencies(invocation, selection, service, images);
+  const ofJobs = { ...images, deps: false, rm: true, interactive: false, tty: false };
+  for (const job of jobs) {
+    await runContainer(invocation, selection, [job], ofJobs, "stderr").catch((error: unknown) => {
+      if (error instanceof Exit) context.note(`cannot run ${service}: the job ${job} has failed`);
+      throw error;
+    });
+  }
+}
+
+function imageOptionsOf({ build, pull }: RunInServiceOptions): ImageOptions {
+  return { ...(build && { build }), ...(pull && { pull }) };
+}
+
+/** Runs one container. Without a `selection`, the cluster derives it from the deployed service. */
+async function runContainer(
+  given: Invocation,
+  selection: Selection | undefined,
+  args: readonly string[],
+  options: RunInServiceOptions,
+  onlyStream?: "stderr",
+): Promise<void> {
   const { context, environment } = given;
   const [service = ""] = args;
-  const output = context.output.writingBy(async (text) => void process.stderr.write(text));
-  const invocation = { ...given, context: { ...context, output } };
+  const invocation = withOutputOnStderr(given);
   const suffix = `${service}-run-${randomBytes(6).toString("hex")}`;
-
-  const selection = await loadIfPresent(invocation, service);
   const { project, content, image, mounts } = selection
     ? await prepareFromFiles(invocation, selection, { args, suffix }, options)
     : await prepareDeployed(invocation, await projectNameOf(invocation), args, options);
@@ -65,7 +120,7 @@ export async function runInService(
   const tty =
     options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
   const { interactive = true } = options;
-  await runOneOff(context, body, { interactive, tty, copies: mounts.copies });
+  await runOneOff(context, body, { interactive, tty, copies: mounts.copies, onlyStream });
 }
 
 /** Loads the Compose files. Resolves to undefined if there are none, and the project has a name without them. */
@@ -81,7 +136,7 @@ async function loadIfPresent(
   }
 }
 
-/** Provides a service's dependencies, and converts its one-off container from the local files. */
+/** Converts a service's one-off container from the local files. */
 async function prepareFromFiles(
   invocation: Invocation,
   selection: Selection,
@@ -91,7 +146,6 @@ async function prepareFromFiles(
   const { context, environment } = invocation;
   const { project } = selection;
   const [service = "", ...command] = args;
-  await refuseReturned(invocation, project);
   const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
   const { network_mode: mode } = project.services[service] ?? {};
   if (mode?.startsWith("service:")) {
@@ -99,11 +153,6 @@ async function prepareFromFiles(
       harmless(printable(`warning: it joins the networks of ${mode}, but has its own localhost`)),
     );
   }
-
-  const { build, pull } = options;
-  const images = { ...(build && { build }), ...(pull && { pull }) };
-  if (options.removeOrphans) await removeOrphans(context, project);
-  if (options.deps) await provideDependencies(invocation, selection, service, images);
 
   // Give the cluster the image, files and volumes that the container needs.
   const targets = all.map(({ target }) => target);
@@ -131,7 +180,7 @@ async function prepareFromFiles(
     await context.consent.require(uploads.map(writesNotReturned));
   };
   const request = { service, unit: `${project.name}-${suffix}.service`, change, check };
-  const provided = await provideService(invocation, project, request, images);
+  const provided = await provideService(invocation, project, request, imageOptionsOf(options));
   const { converted, binds } = provided;
 
   // Choose its machine, and write its unit.

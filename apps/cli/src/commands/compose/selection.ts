@@ -11,6 +11,7 @@ import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { type ComposeOptions, loadComposeProject } from "../../projects/load-project.js";
 import { loadUnderOwnName } from "../../projects/source/other-directory.js";
 import { allServices, hasOnlyName } from "./forwarded.js";
+import { refuseForbiddenJobs } from "./run-jobs.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(
@@ -38,6 +39,7 @@ export async function readRestartSelection(
   const options = { profiles: ["*"], quiet: true };
   const file = await loadComposeProject(command, environment, options).catch(() => undefined);
   if (file === undefined) return selection;
+  refuseForbiddenJobs(file, names);
   const activated = names.flatMap((name) => file.services[name]?.profiles ?? []);
   const services = Object.entries(file.services).filter(
     ([name, { profiles = [] }]) =>

@@ -38,6 +38,12 @@ export interface BuildOptions extends TransferOptions {
   readonly withDependencies?: boolean;
 }
 
+/** Options of `flotilla compose push`. */
+export interface PushOptions extends TransferOptions {
+  readonly ignoreMissing?: boolean;
+  readonly ignorePushFailures?: boolean;
+}
+
 /** `flotilla compose pull`. A failure does not stop the other pulls. */
 export async function pull(
   invocation: Invocation,
@@ -124,7 +130,7 @@ export async function build(
 export async function push(
   invocation: Invocation,
   names: readonly string[],
-  options: TransferOptions & { readonly ignorePushFailures?: boolean },
+  options: PushOptions,
 ): Promise<void> {
   const { context, environment } = muted(invocation, options);
   const { project, services } = await selectImages(invocation, names, options);
@@ -138,7 +144,12 @@ export async function push(
     }
     for (const tag of own) tags.add(tag);
   }
+  const known = options.ignoreMissing && (await context.api.images.list({ project: project.name }));
   for (const tag of tags) {
+    if (known && digestOf(tag, known) === undefined) {
+      if (!options.quiet) context.note(printable(`Skipped ${tag}: the cluster does not have it`));
+      continue;
+    }
     await transfer(context, environment, "push", tag, {
       project: project.name,
       quiet: options.quiet === true,

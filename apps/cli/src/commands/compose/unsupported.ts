@@ -76,7 +76,7 @@ const NO_DRY_RUN = {
   "--dry-run": "only flotilla compose up, create, scale, update, down and rollback have it",
 };
 
-/** Options that only change how Docker draws its output, or that answer questions never asked. */
+/** Options that only change how Docker draws its output, that answer questions never asked, or that ask for the default. */
 const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   compose: [
     "--ansi <when>",
@@ -97,7 +97,8 @@ const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   ],
   rm: ["-a, --all"],
   create: ["--quiet-pull", "-y, --yes"],
-  run: ["--quiet-pull", "--quiet-build", "-q, --quiet"],
+  // `run` never recreates a dependency.
+  run: ["--no-recreate", "--quiet-pull", "--quiet-build", "-q, --quiet"],
   build: ["--force-rm", "--no-rm", "--compress"],
   pull: ["--no-parallel"],
   kill: ["--remove-orphans"],

@@ -71,6 +71,7 @@ export async function define(
   const additions: Additions[] = [];
   const projects: Project[] = [];
   for (const source of sources.loaded) {
+    refuseJobs(source.project);
     const earlier = await earlierServices(source.location, Object.keys(source.project.services));
     const overrides = { ...earlier, ...mountOverrides(source, containers) };
     const services = withGpus(overrides, source, containers, session.info);
@@ -121,6 +122,18 @@ export async function define(
     asRun: composeText(pinned, { directory: location.directory, extensions }),
     inputs: written && isAsWritten(running, written) ? inputs : undefined,
   };
+}
+
+/** Throws for a hook, which has no container to move, and for a schedule, which Docker's engine would keep. */
+function refuseJobs({ name, services }: Project): void {
+  const keys = Object.entries(services).flatMap(([service, { pre_start: hooks, triggers }]) => [
+    ...(hooks ? [`services.${service}.pre_start`] : []),
+    ...(triggers?.schedule ? [`jobs.${service}`] : []),
+  ]);
+  if (keys.length === 0) return;
+  throw new CliError(`cannot move project ${name} with ${keys.join(", ")}`, {
+    hint: "take these keys out, run docker compose up -d --remove-orphans, and put them back after the move",
+  });
 }
 
 /** Tells whether these files alone give a project the containers that it has. */
