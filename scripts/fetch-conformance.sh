@@ -16,7 +16,7 @@ case ${1:-} in
     exit 0
     ;;
   --missing)
-    for folder in raft seccomp compose entrypoints quadlet; do [ -d "$(path_of $folder)" ] || echo $folder; done
+    for folder in raft seccomp compose compose-schema entrypoints quadlet; do [ -d "$(path_of $folder)" ] || echo $folder; done
     exit 0
     ;;
   *) echo "unknown option $1" >&2 && exit 2 ;;
@@ -50,6 +50,8 @@ fetch raft/interaction $raft testdata
 fetch raft/confchange $raft confchange/testdata
 fetch raft/quorum $raft quorum/testdata
 fetch seccomp moby/profiles cd3bed8061c7b7378b61fc6827c7885779417a75 seccomp default.json
+# The schema of compose-go 2.18.0, which is that of Docker Compose 5.8.
+fetch compose-schema compose-spec/compose-go 99e28cfd01de2aeee6c1a1d0b93618f3a4d6afe0 schema compose-spec.json
 # CC0-1.0
 fetch compose docker/awesome-compose 18f59bdb09ecf520dd5758fbf90dec314baec545 "" ':(glob)*/compose.y*ml' ':(glob)*/.env'
 # MIT

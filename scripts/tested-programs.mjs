@@ -35,7 +35,7 @@ export const PROGRAMS = {
   coreutils: {
     packageName: "rust-coreutils",
     builds: [forky("0.12.0", "full")],
-    note: "Its `cp` runs the tests of copying. All other tests use GNU's.",
+    note: "Its `cp` and `du` run the tests of copying and measuring. All other tests use GNU's.",
   },
   runc: { builds: [debian12("1.1.5")] },
   btrfs: { packageName: "btrfs-progs", builds: [debian12("6.2")] },

@@ -38,6 +38,8 @@ export const CAPABILITIES = {
   freezer: "nothing",
   /** As the leader, polls and deploys the repositories that projects follow. */
   git: "records",
+  /** Accepts ImageVolume= in [Container]. */
+  "image-volume-key": "units",
   /** Can run Caddy. */
   ingress: "units",
   /** As a manager, keeps the settings that a request does not name. */

@@ -5,6 +5,7 @@ export { chunksOf, freeChunk, freeingChunks, writeChunk } from "./chunks.js";
 export { makeDirectories } from "./make-directories.js";
 export { type MountTable, readMountTable } from "./mount-table.js";
 export { replaceFile, replaceFileSync } from "./replace-file.js";
+export { splitLines } from "./split-lines.js";
 export { syncPath, syncPathSync } from "./sync-path.js";
 export { IS_WINDOWS, isWindowsPath, withSlashes } from "./windows.js";
 

@@ -22,7 +22,9 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
   }, 180_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  it("runs pre_start hooks whenever their service starts anew, and only then", async () => {
+  it("runs pre_start hooks whenever their service starts anew, and only then", async ({
+    expect,
+  }) => {
     const shop = testProject(cluster, "shop");
     const hooks = [sh("printf a >>/data/log"), sh('printf "$MARK" >>/data/log')];
     const write = (more = {}) => {
@@ -107,11 +109,13 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     expect(await tools.ok("ps", "-aq")).toBe("tools-db@1.service\n");
     expect((await tools.run("up", "dump")).stderr).toContain("flotilla compose run dump");
 
-    const withoutFile = await cluster.run("compose", "-p", "tools", "run", "dump");
+    const withoutFile = await cluster.flotilla("compose", "-p", "tools", "run", "dump");
     expect(withoutFile.stderr).toContain("cannot run the job dump without its Compose file");
   });
 
-  it("runs a scheduled job at its times, and by hand only if it allows that", async () => {
+  it("runs a scheduled job at its times, and by hand only if it allows that", async ({
+    expect,
+  }) => {
     const cron = testProject(cluster, "cron");
     const jobs = {
       tick: job("touch /data/ticked", { schedule: ["* * * * *"], manual: false }),
@@ -130,7 +134,7 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     const lab = testProject(cluster, "lab");
     const hidden = { use_service_name_alias: false, aliases: ["shown"] };
     const services = {
-      db: script("umask >/tmp/mask; exec sleep 1000", {
+      db: script("umask >/mask; exec sleep 1000", {
         umask: "027",
         networks: { front: hidden, back: null },
       }),
@@ -141,8 +145,9 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     lab.write(services, { networks: { front, back: {} } });
     await lab.ok("up");
 
-    expect(await lab.ok("exec", "db", "sh", "-c", "cat /tmp/mask; umask")).toBe("0027\n0027\n");
-    const lookUp = (from: string, name: string) => lab.run("exec", from, "nslookup", "-type=a", `${name}.`);
+    expect(await lab.ok("exec", "db", "sh", "-c", "cat /mask; umask")).toBe("0027\n0027\n");
+    const lookUp = (from: string, name: string) =>
+      lab.run("exec", from, "nslookup", "-type=a", `${name}.`);
     expect((await lookUp("inner", "db")).code).toBe(0);
     expect((await lookUp("outer", "shown")).code).toBe(0);
     expect((await lookUp("outer", "db")).code).not.toBe(0);

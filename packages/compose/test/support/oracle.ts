@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { newestPath } from "../../../../scripts/tested-programs.mjs";
 import type { LoadOptions } from "../../src/index.js";
 
@@ -29,4 +30,12 @@ export function dockerConfig(options: LoadOptions, format = "json") {
     encoding: "utf8",
   });
   return status === 0 ? { output: `${stdout.trimEnd()}\n` } : { error: stderr };
+}
+
+/** Returns the specification's JSON schema, which the program embeds as text. */
+export function embeddedSchema(): object {
+  const program = readFileSync(PROGRAM);
+  const id = program.indexOf('"$id": "compose_spec.json"');
+  const end = program.indexOf("\n}", id) + 2;
+  return JSON.parse(program.toString("utf8", program.lastIndexOf("{", id), end));
 }

@@ -17,6 +17,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["addresses", "network-addresses"],
   ["confined", "confinement"],
   ["docker-api", "docker-api"],
+  ["image-volume", "image-volume-key"],
   ["ingress", "ingress-options"],
   ["network", "network"],
   ["pods", "pods"],

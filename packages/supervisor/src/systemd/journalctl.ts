@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
+import { splitLines } from "@flotilla/internal/node";
 import { SupervisorError } from "../errors.js";
 import type { JournalEntry, JournalOptions } from "../types.js";
 
@@ -39,7 +39,7 @@ export async function* readSystemdJournal(
   failed.catch(() => {});
   try {
     if (signal?.aborted) return;
-    for await (const line of createInterface({ input: child.stdout })) {
+    for await (const line of splitLines(child.stdout)) {
       const entry = entryOf(unit, line);
       if (entry && entry.cursor > afterCursor && entry.timestamp >= sinceMs) yield entry;
     }

@@ -209,6 +209,10 @@ export const SUPPORTED: Checks = {
       : ["this is not a host name", "Use at most 64 letters, digits, dots and dashes."],
   HttpProxy: off,
   Image: image,
+  ImageVolume: only(
+    ["anonymous", "bind"],
+    "Remove it, and add Tmpfs= for each VOLUME of the image.",
+  ),
   IP: any,
   Label: any,
   LogDriver: any,

@@ -140,6 +140,10 @@ const CONTAINER: KeysOf<ContainerSettings> = {
   ...rows(eachLine, "GroupAdd"),
   ...rows(boolean, "EnvironmentHost", "HttpProxy", "NoNewPrivileges", "ReadOnly", "ReadOnlyTmpfs"),
   ...rows(boolean, "RunInit", "SecurityLabelDisable", "SecurityLabelNested", "StartWithPod"),
+  ...rows(
+    oneOf("treatment of image volumes", ["anonymous", "bind", "tmpfs", "ignore"], "reset"),
+    "ImageVolume",
+  ),
   ...rows(exposedPorts, "ExposeHostPort"),
   ...rows(size, "Memory", "ShmSize"),
   ...rows(mounts, "Mount"),

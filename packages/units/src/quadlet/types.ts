@@ -160,6 +160,7 @@ export interface ContainerSettings extends Common, IdMappings, Networking, Retry
   readonly HostName?: string;
   readonly HttpProxy?: boolean;
   readonly Image?: string;
+  readonly ImageVolume?: "anonymous" | "bind" | "tmpfs" | "ignore";
   readonly Label?: Pairs;
   readonly LogDriver?: string;
   readonly LogOpt?: Pairs;

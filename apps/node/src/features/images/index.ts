@@ -452,6 +452,7 @@ function containerCapabilities(inEngine: boolean): Capability[] {
     "pods",
     "cgroup-options",
     "container-hooks",
+    "image-volume-key",
     "volume-options",
   ];
   if (hasUserNamespaces()) capabilities.push("confinement");

@@ -138,7 +138,7 @@ export async function diskUsage(
   excluded: readonly string[] = [],
   { crossesMounts = false }: { readonly crossesMounts?: boolean } = {},
 ): Promise<number> {
-  const patterns = excluded.map((inner) => `--exclude=${inner.replace(/[\\*?[\]]/g, "\\$&")}`);
+  const patterns = excluded.map((inner) => `--exclude=${literalPattern(inner)}`);
   const command = [
     "nice",
     "du",
@@ -153,4 +153,9 @@ export async function diskUsage(
   du.stdin.end();
   const [output] = await Promise.all([du.stdout.toArray(), du.done]);
   return Number.parseInt(output.join(""), 10);
+}
+
+/** Returns a pattern that matches only this path. Rust's du knows no escapes, but both have brackets. */
+function literalPattern(path: string): string {
+  return path.replace(/[*?[]/g, "[$&]").replaceAll("\\", "[\\\\]");
 }

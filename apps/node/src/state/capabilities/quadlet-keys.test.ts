@@ -18,3 +18,12 @@ it.each([
   const pod = withPodContainers("[Pod]\n", [{ file: "a.container", content }]);
   expect((await resolveUnit([], "b-pod.service", pod)).includes(REQUIREMENT)).toBe(isKept);
 });
+
+it.each([
+  ["ImageVolume=anonymous", true],
+  ["PodmanArgs=--init --image-volume=bind", true],
+  ["Exec=--image-volume", false],
+])("keeps a container with %j away from 0.7.0: %s", async (line, isKept) => {
+  const content = await resolveUnit([], "a.service", `[Container]\nImage=web\n${line}\n`);
+  expect(content.includes("MachineMetadata=flotilla.image-volume-key=yes")).toBe(isKept);
+});

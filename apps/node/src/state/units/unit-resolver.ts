@@ -3,7 +3,7 @@ import { type Pins, splitPins, withPins } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { attachmentOf } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
-import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
+import { needsImageVolumeKey, needsQuadletKeys } from "../capabilities/quadlet-keys.js";
 import type { Desired } from "../records.js";
 import type { Fence, Fencing } from "../writes/registry.js";
 import { refuseLargeFile } from "./unit-limits.js";
@@ -182,7 +182,10 @@ async function pinUnit(
   const keys = parts.some((part) => needsQuadletKeys(part.content)) && {
     "quadlet:keys": "required",
   };
-  const all: Pins = Object.assign(network, waitFor, keys, ...resolved);
+  const imageVolume = parts.some((part) => needsImageVolumeKey(part.content)) && {
+    "image-volume:key": "required",
+  };
+  const all: Pins = Object.assign(network, waitFor, keys, imageVolume, ...resolved);
   return withPins(content, model.pod ? podPins(name, all) : all);
 }
 

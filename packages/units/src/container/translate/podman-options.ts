@@ -75,6 +75,7 @@ const OPTIONS: Readonly<Record<string, PodmanOption>> = {
   "--health-start-period": key("HealthStartPeriod"),
   "--health-timeout": key("HealthTimeout"),
   "--hostname -h": key("HostName"),
+  "--image-volume": key("ImageVolume"),
   "--init": flag(key("RunInit")),
   "--ip": key("IP"),
   "--label -l": word("Label"),

@@ -1,6 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import { ClientError } from "@flotilla/client";
 import {
@@ -12,6 +11,7 @@ import {
   throughGate,
 } from "@flotilla/client/internal/context";
 import type { SshOptions } from "@flotilla/client/ssh";
+import { splitLines } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import type { Login } from "../../../saved-contexts/ssh-logins.js";
@@ -110,7 +110,7 @@ export class Server {
       output = (output + text).slice(-1_000_000);
     });
     const errors: string[] = [];
-    createInterface(child.stderr).on("line", (line) => {
+    splitLines(child.stderr).on("data", (line: string) => {
       if (line.startsWith("warning: ")) this.#note(`${this.label}: ${printable(line)}`);
       else if (line.trim() !== "" && errors.push(printable(line.trim())) > ERROR_LINES_MAX) {
         errors.shift();

@@ -1,6 +1,6 @@
-import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { finished } from "node:stream/promises";
+import { splitLines } from "@flotilla/internal/node";
 import { abandonedPacksIn, type Damage, damageIn, hasBadBlob } from "./damage-messages.js";
 import { catchFailure } from "./error-output.js";
 import type { Restic, RunOptions } from "./restic.js";
@@ -13,7 +13,7 @@ export async function checkData(
   onProgress: (text: string) => Promise<void>,
 ): Promise<Damage | undefined> {
   async function read(output: Readable): Promise<void> {
-    for await (const text of createInterface({ input: output })) {
+    for await (const text of splitLines(output)) {
       if (/packs$/.test(text)) await onProgress(text);
     }
   }
@@ -85,7 +85,7 @@ export async function hasAnyPack(
 ): Promise<boolean> {
   let isFound = false;
   async function read(output: Readable): Promise<void> {
-    for await (const id of createInterface({ input: output })) {
+    for await (const id of splitLines(output)) {
       isFound ||= packs.some((pack) => id.startsWith(pack));
     }
   }

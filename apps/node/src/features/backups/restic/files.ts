@@ -1,7 +1,7 @@
-import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import type { BackupFile } from "@flotilla/client";
 import { isWithin } from "@flotilla/internal";
+import { splitLines } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { below, subpathIn } from "../../data/index.js";
 import { ResticError } from "./errors.js";
@@ -71,7 +71,7 @@ async function list(
 ): Promise<void> {
   const root = below(`/${ROOT}`, subpath);
   async function read(output: Readable): Promise<void> {
-    for await (const line of createInterface({ input: output })) {
+    for await (const line of splitLines(output)) {
       if (!line.startsWith("{")) continue;
       const { path, type, size, mtime } = v.parse(Node, JSON.parse(line));
       if (!isWithin(path, root)) continue;

@@ -3,12 +3,11 @@ import { once } from "node:events";
 import { mkdir, mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { BackupRepository } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
-import { makeDirectories } from "@flotilla/internal/node";
+import { makeDirectories, splitLines } from "@flotilla/internal/node";
 import { workloadOomScore } from "../../../oom-score.js";
 import { backendEnvironment, sftpOptions } from "./backend.js";
 import { isHopeless, ResticError, resticError } from "./errors.js";
@@ -169,7 +168,7 @@ export class Restic implements AsyncDisposable {
     }, limitMs);
     const onAbort = (): void => end(signal.reason);
     signal.addEventListener("abort", onAbort);
-    createInterface({ input: child.stderr }).on("line", (line) => {
+    splitLines(child.stderr).on("data", (line: string) => {
       if (line.trim() !== "" && errors.length < LINES_MAX) errors.push(plainError(line));
       if (isHopeless(line, errors)) giveUp();
     });

@@ -1,6 +1,6 @@
 import { stat } from "node:fs/promises";
-import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
+import { splitLines } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
 import type { Job } from "../context.js";
@@ -101,7 +101,7 @@ async function save(
   let skipped = 0;
   async function read(output: Readable, touch: () => void): Promise<void> {
     let done = 0;
-    for await (const line of createInterface({ input: output })) {
+    for await (const line of splitLines(output)) {
       if (!line.startsWith("{")) continue;
       const message = v.parse(Message, JSON.parse(line));
       const { snapshot_id: snapshot, bytes_done, files_done, percent_done } = message;

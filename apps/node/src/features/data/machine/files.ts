@@ -1,6 +1,6 @@
 import { link, lstat, readlink, realpath, rename, statfs, unlink } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { createInterface } from "node:readline";
+import { splitLines } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
 import { ifMissing, runProgram } from "../../volumes/index.js";
 import { namesIn, runOnPaths, startOnPaths, systemPath } from "./file-names.js";
@@ -26,7 +26,7 @@ export async function copyRemaining(
 
   // cp has the same status for every error, so only its messages tell them apart.
   let failure: string | undefined;
-  for await (const line of createInterface({ input: stdout })) {
+  for await (const line of splitLines(stdout)) {
     if (!line.endsWith(": No such file or directory")) failure ??= line;
   }
   await done;

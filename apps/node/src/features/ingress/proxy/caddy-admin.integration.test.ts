@@ -5,15 +5,16 @@ import { expect, it, onTestFinished } from "vitest";
 import { traitsOf } from "./caddy-admin.js";
 
 it.each([
-  ["2.6.2", false, false, false],
-  ["v2.7.0 h1:x", true, false, false],
-  ["v2.11.2", true, true, false],
-  ["2.11.4", true, true, true],
-  ["v2.11.10", true, true, true],
-  ["(devel)", false, false, false],
+  ["2.6.2", false, false, false, false],
+  ["v2.7.0 h1:x", true, false, false, false],
+  ["v2.11.2", true, true, false, false],
+  ["2.11.4", true, true, true, false],
+  ["v2.11.5", true, true, true, true],
+  ["v2.11.10", true, true, true, true],
+  ["(devel)", false, false, false, false],
 ])(
   "knows the traits of Caddy %s",
-  async (version, keepsStreams, knowsProxies, dropsUnderscores) => {
+  async (version, keepsStreams, knowsProxies, dropsUnderscores, hasIdleTimeouts) => {
     const directory = mkdtempSync(join(tmpdir(), "flotilla-caddy-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const program = join(directory, "caddy");
@@ -23,6 +24,7 @@ it.each([
       knowsProxies,
       hasCaPools: knowsProxies,
       dropsUnderscores,
+      hasIdleTimeouts,
     });
   },
 );

@@ -30,8 +30,10 @@ export interface CaddyTraits {
   readonly knowsProxies: boolean;
   /** It has `ca` in a transport, which replaces the deprecated `root_ca_pool`. */
   readonly hasCaPools: boolean;
-  /** It drops request headers with an underscore in their name. No setting turns that off. */
+  /** It drops request headers with an underscore in their name. Only listed names can be exempted. */
   readonly dropsUnderscores: boolean;
+  /** It aborts a transfer that stalls for a minute, unless settings that earlier versions refuse say otherwise. */
+  readonly hasIdleTimeouts: boolean;
 }
 
 /** Returns the traits of a Caddy program, from its version. */
@@ -45,6 +47,7 @@ export async function traitsOf(program: string): Promise<CaddyTraits> {
     knowsProxies: isAtLeast("2.8"),
     hasCaPools: isAtLeast("2.8"),
     dropsUnderscores: isAtLeast("2.11.4"),
+    hasIdleTimeouts: isAtLeast("2.11.5"),
   };
 }
 

@@ -63,6 +63,8 @@ const CHALLENGE_TOKEN = "{http.regexp.token.1}";
 const LOG_FILE_MB = 10;
 /** The default of Caddy up to 2.11.4. Later versions have 16 KiB, which sign-on cookies can exceed. */
 const HEADER_BYTES_MAX = 2 ** 20;
+/** As up to Caddy 2.11.4, a client may pause a download or an upload. */
+const NO_IDLE_TIMEOUTS = { read_idle_timeout: -1, write_idle_timeout: -1 };
 
 /** The configuration with which Caddy starts. `persist` would write the private keys to a file. */
 export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
@@ -98,6 +100,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     protocols: ["h1", "h2"],
     read_header_timeout: "30s",
     max_header_bytes: HEADER_BYTES_MAX,
+    ...(traits.hasIdleTimeouts && NO_IDLE_TIMEOUTS),
     ...(logFile !== undefined && { logs: { logger_names: Object.fromEntries(input.loggers) } }),
     ...context.client.server,
   };

@@ -239,7 +239,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
       `ContainerName DropCapability Entrypoint Environment Exec Group GroupAdd HealthCmd
        HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout LogDriver
        NoNewPrivileges PidsLimit Pull ReadOnly ReadOnlyTmpfs RunInit StartWithPod StopSignal
-       StopTimeout Timezone Tmpfs User WorkingDir AutoUpdate ReloadCmd`,
+       StopTimeout Timezone Tmpfs User WorkingDir AutoUpdate ReloadCmd ImageVolume`,
     ),
     AddCapability: capabilities,
     Image: literal(({ model, refer }) => {

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { markPromiseAsHandled } from "node:util";
+import { splitLines } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
 
 const ENTRIES_MAX = 500_000;
@@ -22,7 +22,7 @@ export async function checkUploadArchive(archive: Uint8Array, signal: AbortSigna
   tar.stdin.on("error", () => undefined).end(archive);
   const types = new Map<string, string>();
   try {
-    for await (const line of createInterface({ input: tar.stdout })) {
+    for await (const line of splitLines(tar.stdout)) {
       const [, type = "", quoted = ""] = ENTRY.exec(line) ?? [];
       const name = quoted.replace(/\/$/, "");
       const problem = problemOf(type, name, types);

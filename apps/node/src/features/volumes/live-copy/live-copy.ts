@@ -1,4 +1,4 @@
-import { createInterface } from "node:readline";
+import { splitLines } from "@flotilla/internal/node";
 import { catchUp, type Demand, type LostAttribute, type Reuse } from "@flotilla/internal/tree-copy";
 import { ownProgram, type Program, startProgram } from "../run-program.js";
 
@@ -30,7 +30,7 @@ export class LiveCopy implements AsyncDisposable {
     const command = [...ownProgram("live-copy"), source, target, JSON.stringify(reuse)];
     // Killing it would leave its own children running.
     this.#program = startProgram([...command, ...excluded], new AbortController().signal);
-    this.#answers = createInterface({ input: this.#program.stdout })[Symbol.asyncIterator]();
+    this.#answers = splitLines(this.#program.stdout)[Symbol.asyncIterator]();
     this.#signal = signal;
     signal.addEventListener("abort", this.#end);
   }

@@ -2,12 +2,13 @@
  * Copies a tree for `LiveCopy`. Its arguments are the source, the target, its `Reuse` as JSON, and the exclusions.
  * Each line of its input names a step of `TreeCopier`, and gets the step's result as a line of JSON.
  */
-import { createInterface } from "node:readline";
+
 import { messageOf } from "@flotilla/internal";
+import { splitLines } from "@flotilla/internal/node";
 import { endPrograms, TreeCopier } from "@flotilla/internal/tree-copy";
 
 const [source = "", target = "", reuse = "{}", ...excluded] = process.argv.slice(2);
-const lines = createInterface({ input: process.stdin });
+const lines = splitLines(process.stdin);
 
 // The input also ends if flotillad is killed. No cp may then write to a directory that is being deleted.
 process.stdin.once("end", () => {
