@@ -26,6 +26,7 @@ import { type Inventory, serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import type { Observed } from "../plan/observed.js";
 import { addedAddresses, type BridgeLimits, withStatedAddresses } from "../plan/port-addresses.js";
+import { refuseJobs } from "../plan/refuse-jobs.js";
 import { loadSources, type Source, type Sources } from "../plan/sources.js";
 import type { Session } from "../session.js";
 
@@ -71,7 +72,7 @@ export async function define(
   const additions: Additions[] = [];
   const projects: Project[] = [];
   for (const source of sources.loaded) {
-    refuseJobs(source.project);
+    refuseJobs(source.project, "docker compose up -d");
     const earlier = await earlierServices(source.location, Object.keys(source.project.services));
     const overrides = { ...earlier, ...mountOverrides(source, containers) };
     const services = withGpus(overrides, source, containers, session.info);
@@ -122,18 +123,6 @@ export async function define(
     asRun: composeText(pinned, { directory: location.directory, extensions }),
     inputs: written && isAsWritten(running, written) ? inputs : undefined,
   };
-}
-
-/** Throws for a hook, which has no container to move, and for a schedule, which Docker's engine would keep. */
-function refuseJobs({ name, services }: Project): void {
-  const keys = Object.entries(services).flatMap(([service, { pre_start: hooks, triggers }]) => [
-    ...(hooks ? [`services.${service}.pre_start`] : []),
-    ...(triggers?.schedule ? [`jobs.${service}`] : []),
-  ]);
-  if (keys.length === 0) return;
-  throw new CliError(`cannot move project ${name} with ${keys.join(", ")}`, {
-    hint: "take these keys out, run docker compose up -d --remove-orphans, and put them back after the move",
-  });
 }
 
 /** Tells whether these files alone give a project the containers that it has. */

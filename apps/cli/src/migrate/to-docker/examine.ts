@@ -30,6 +30,7 @@ import type { LeavingProject, MovedProject } from "../journal/records.js";
 import { type NetworkRoles, networkRolesOf } from "../plan/creation-order.js";
 import { isPredefined } from "../plan/groups.js";
 import { loadWithProfiles } from "../plan/recover-project.js";
+import { refuseJobs } from "../plan/refuse-jobs.js";
 import { note, type Row } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { pairDeployed } from "../sides.js";
@@ -137,6 +138,7 @@ async function planRecreation(
     environment: shell,
   };
   const loaded = await loadWithProfiles(loading, services);
+  refuseJobs(loaded, "flotilla compose up");
   const inputs = loaded.inputs?.();
   const narrowed = await Promise.all(overrideFiles.map((file) => narrowOverride(file, loaded)));
   const files = [...userFiles, ...narrowed];
