@@ -91,9 +91,19 @@ function readPolicy(context: ServiceContext, data: MountedData): Policy {
   const section = key === undefined ? undefined : project.volumes[key]?.["x-flotilla"];
   const ofMount = policyOptions(context, mount["x-flotilla"], own);
   checkPart(context, data, ofMount);
-  const options = [...policyOptions(context, section, shared), ...ofMount];
+  const stated = [...policyOptions(context, section, shared), ...ofMount];
+  // A backup's commands must run in the service, and not in its hook, which has exited.
+  const options = isServicesData(context, mount)
+    ? stated.filter((option) => !/^(backup|before)/.test(option))
+    : stated;
   const policy = { ...data, options, from: ofMount.length > 0 ? own : shared };
   return { ...policy, options: takeBackupSettings(context, policy) };
+}
+
+/** Tells whether a `pre_start` hook mounts what its service mounts too. */
+function isServicesData({ service: { hook }, mounts }: ServiceContext, mount: Mount): boolean {
+  const ofService = (hook && mounts.get(hook.service)) ?? [];
+  return ofService.some(([{ source }]) => source === mount.source);
 }
 
 /** btrfs takes a snapshot only of a whole volume. */

@@ -121,6 +121,14 @@ pre_start:
     expect(content).not.toMatch(/alias|PublishPort|Ingress|^Restart=/im);
   });
 
+  it("leaves a volume's dump to the service", async () => {
+    const settings = "{ snapshots: true, backup: { method: dump, command: pg_dumpall } }";
+    const volumes = `volumes: { data: { x-flotilla: ${settings} } }`;
+    const { of } = await convert(web('volumes: ["data:/data"]\npre_start: [{}]', volumes));
+    expect(of("web").content).toContain("backup-command=pg_dumpall");
+    expect(of("web-pre_start-0").content).toContain("VolumePolicy=shop_data snapshots=true\n");
+  });
+
   it("uses the image that the service builds", async () => {
     const { of } = await convert("services: { web: { build: ., pre_start: [{ command: a }] } }");
     expect(of("web-pre_start-0").image).toEqual(of("web").image);
