@@ -3,6 +3,7 @@
 import type { Project } from "@flotilla/compose";
 import { dependencyOrder } from "@flotilla/compose/internal";
 import type { Selection } from "@flotilla/deploy/internal";
+import { modelOf } from "@flotilla/deploy/internal/units";
 import { NEEDS_FILES_LABEL } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 
@@ -25,7 +26,8 @@ export function refuseForbiddenJobs({ services }: Project, names: Iterable<strin
 
 /** Throws if a deployed job's unit says that only its Compose file has the rules for running it. */
 export function requireRulesInUnit(job: string, content: string): void {
-  if (!content.split("\n").includes(`Label=${NEEDS_FILES_LABEL}=true`)) return;
+  const { labels = {} } = modelOf({ unit: "one-off.service", content })?.container ?? {};
+  if (!Object.hasOwn(labels, NEEDS_FILES_LABEL)) return;
   const cause = "it depends on another job, or has manual: false";
   throw new CliError(`cannot run the job ${job} without its Compose file: ${cause}`, {
     hint: "run the command in the project's directory, or name the file with -f",
