@@ -47,6 +47,8 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     await expectRuns("");
     await shop.ok("restart");
     await expectRuns("W");
+    await shop.ok("restart", "web");
+    await expectRuns("W");
 
     // No hook inherits this key.
     write({ tty: true });
