@@ -41,6 +41,9 @@ it.skipIf(!canRun || !has("wg") || !has("wireguard-go"))(
     await site.serve(manager, "manager", 80, 81);
     await manager.run(["nft", "-f", "-"], CLOSED);
 
+    const copy = sides[1].host.apply(sides[0].state, new Map(), manager.key);
+    await expect(copy).rejects.toThrow(`does not have the address ${near.address}`);
+
     expect(await apply()).toEqual([true, true]);
     await reached();
     expect(await ask(worker, `${near.address}:81`, { wait: 0.5 })).toBe("silence");

@@ -1,3 +1,4 @@
+import { NetworkError } from "../errors.js";
 import { UNDERLAY_LINK } from "../names.js";
 import {
   checkUnderlay,
@@ -87,11 +88,20 @@ export class HostUnderlay {
 
     this.#applied = undefined;
     const { hasLink, ...observed } = await this.#observe();
+    // A copy of a machine's data directory must not take the original's place at its peers.
+    if (!state.claimsAddress && !observed.otherAddresses.includes(state.address)) {
+      throw new NetworkError(
+        "invalid-argument",
+        `this machine does not have the address ${state.address}`,
+        {
+          hint: "if its address has changed, repeat its set-up, and then add each distant machine again",
+        },
+      );
+    }
     // The firewall comes first, so that the link is never up without it.
     await this.#run(["nft", "-f", "-"], `${planUnderlayTable(state).join("\n")}\n`);
     await runScript(this.#run, [
       ...(hasLink ? [] : [createWireguardLink(UNDERLAY_LINK)]),
-      // The routes fail on a host that lacks the address. So a copy of a machine contacts no peer.
       ...withInput("ip -batch -", planUnderlayRoutes(state, observed)),
       `echo 1 >${FORWARDING}`,
       ...withInput(
