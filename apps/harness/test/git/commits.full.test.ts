@@ -175,6 +175,48 @@ describe
       expect(await inside("values", "printf '%s\\n' \"$VALUE\"")).toBe(`${value}\n`);
     });
 
+    it("change nothing of a project with a build, a job, a profile and named files", async () => {
+      const { api } = cluster;
+      const job = {
+        image: BUSYBOX,
+        command: "sh -c 'echo run >>/data/runs'",
+        volumes: ["data:/data"],
+      };
+      const services = {
+        job,
+        web: web({
+          image: undefined,
+          build: "source",
+          profiles: ["site"],
+          secrets: ["key"],
+          volumes: ["data:/data"],
+          depends_on: { job: { condition: "service_completed_successfully" } },
+        }),
+      };
+      const model = { services, volumes: { data: {} }, secrets: { key: { file: "key.txt" } } };
+      const tracked = {
+        "prod.yaml": JSON.stringify(model),
+        "source/Dockerfile": `FROM ${BUSYBOX}\nCOPY index.html /www/\n`,
+        "source/index.html": "one",
+      };
+      const local = {
+        "key.txt": "untracked",
+        "local.yaml": "services: {web: {environment: [A=local]}}",
+      };
+      const app = shellProject(cluster, "whole", {}, { ...tracked, ...local });
+      await app.ok("flotilla compose -p whole -f prod.yaml -f local.yaml --profile site up");
+      const seen = () =>
+        inside("whole", "cat /www/* /run/secrets/key /data/runs; echo $A; hostname");
+      const before = await seen();
+
+      const repository = await follow("whole", tracked);
+      expectFollow(await settled(api, "whole"), { state: "current", file: "prod.yaml" });
+      expect(await seen()).toBe(before);
+      repository.push({ "source/index.html": "two" });
+      expectFollow(await checked(api, "whole"), { state: "current" });
+      expect(await seen()).toMatch(/^twountrackedrun\n.*local\n/s);
+    });
+
     it("wait before they replace what a running project has besides Git", async () => {
       const { api } = cluster;
       const service = site({ environment: ["FROM_SHELL", "FROM_FILE"] });

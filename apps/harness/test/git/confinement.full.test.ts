@@ -9,7 +9,7 @@ import {
 } from "../network/cluster.js";
 import { tokenRelay } from "../projects/limited-client.js";
 import { canServeGit, checked, type Files, Forge, Link, settled } from "./servers.js";
-import { expectFollow, findingsOf, grant, web } from "./site.js";
+import { expectFollow, findingsOf, grant, trustOnMachine, web } from "./site.js";
 
 let cluster: NetworkCluster;
 let forge: Forge;
@@ -124,6 +124,8 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a followed repository", () 
     await api.git.follow("denied", { token: forge.token, ca: null });
     const hint = expect.stringContaining("--git-ca-file");
     expectFollow(await settled(api, "denied"), { state: "unreachable", obstacle: { hint } });
+    await trustOnMachine(cluster, forge);
+    expectFollow(await checked(api, "denied"), { obstacle: { reason: "no-project" } });
   });
 
   it("reads no file of the machine, even with access to the cluster", async () => {

@@ -1,15 +1,14 @@
 // Measures the CPU time of an unchanged poll: that of flotillad and of all processes that it starts.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { it } from "vitest";
 import { startNetworkCluster } from "../network/cluster.js";
 import { Forge, settled } from "./servers.js";
+import { expectFollow, trustOnMachine } from "./site.js";
 
-const PROJECTS = 8;
+const PROJECTS = 6;
 const INTERVAL_MS = 5_000;
 const ROUNDS = 4;
-const BUNDLE = "ca-certificates.crt";
 
 /** Returns the CPU time that a process and its children use during the rounds, in milliseconds. */
 async function cpuMs(pid: number): Promise<number> {
@@ -29,11 +28,7 @@ it("prints the cost of a poll", { timeout: 600_000 }, async () => {
   const repository = forge.repository("polled");
   const id = repository.push({});
 
-  // In the machine's own mounts, the forge's certificate is one among the system's.
-  const certificates = join(cluster.root, "certs");
-  mkdirSync(certificates);
-  writeFileSync(join(certificates, BUNDLE), readFileSync(`/etc/ssl/certs/${BUNDLE}`) + forge.ca);
-  expect((await machine.exec("mount", "--bind", certificates, "/etc/ssl/certs")).code).toBe(0);
+  await trustOnMachine(cluster, forge);
 
   const https = { url: repository.httpsUrl, token: forge.token };
   const kinds = {
@@ -52,7 +47,7 @@ it("prints the cost of a poll", { timeout: 600_000 }, async () => {
     }
     for (let i = 0; i < PROJECTS; i++) {
       await cluster.api.git.check(`p${i}`);
-      expect((await settled(cluster.api, `p${i}`, id)).obstacle.reason).toBe("no-project");
+      expectFollow(await settled(cluster.api, `p${i}`, id), { obstacle: { reason: "no-project" } });
     }
     const pollMs = ((await cpuMs(machine.daemonPid)) - idleMs) / (PROJECTS * ROUNDS);
     console.log(`${kind}: ${pollMs.toFixed(0)} ms of CPU time for each poll`);

@@ -1,8 +1,11 @@
 // A small web site as a followed project.
+import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { GitFollow } from "@flotilla/client";
 import { expect } from "vitest";
 import { updatedWhen } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster } from "../network/cluster.js";
+import type { Forge } from "./servers.js";
 
 /** A service that serves /www. It is healthy unless its page says `broken`. */
 export const web = (more: object = {}) => ({
@@ -37,4 +40,13 @@ export async function findingsOf(cluster: NetworkCluster, project: string) {
 /** Checks the state of a followed project. A failure shows its obstacle. */
 export function expectFollow(follow: GitFollow, expected: object): void {
   expect(follow, JSON.stringify(follow.obstacle)).toMatchObject(expected);
+}
+
+/** Makes the forge's certificate one among the system's, in the first machine's own mounts. */
+export async function trustOnMachine(cluster: NetworkCluster, forge: Forge): Promise<void> {
+  const [system, bundle] = ["/etc/ssl/certs", "ca-certificates.crt"];
+  const own = mkdtempSync(join(cluster.root, "certs-"));
+  chmodSync(own, 0o755);
+  writeFileSync(join(own, bundle), readFileSync(join(system, bundle)) + forge.ca);
+  expect(await cluster.machines[0].exec("mount", "--bind", own, system)).toMatchObject({ code: 0 });
 }

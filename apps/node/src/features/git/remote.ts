@@ -25,6 +25,12 @@ export interface Poll {
   readonly pin?: { readonly hostKey: string; readonly knownHost: string };
 }
 
+/** The system's certificates, on Debian and on Fedora. */
+const CA_BUNDLES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+];
+
 const HOST_ALIAS = "forge";
 const SSH_OPTIONS = [
   "BatchMode=yes",
@@ -67,7 +73,8 @@ export function gitInputs(
   }
 
   // The directory of certificates repeats the system's bundle, and reading those is most of a poll's work.
-  const settings = ["sslCAPath = /.flotilla/empty", ...(ca ? ["sslCAInfo = /tmp/trust"] : [])];
+  const bundle = ca ? "/tmp/trust" : CA_BUNDLES.find((path) => existsSync(path));
+  const settings = bundle ? [`sslCAInfo = ${bundle}`, "sslCAPath = /.flotilla/empty"] : [];
   // After a redirection, git would send the header to the other host.
   if (credentials.token !== undefined) {
     const header = `Authorization: Basic ${basicLogin(credentials.token)}`;

@@ -16,8 +16,9 @@ import {
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
 import type { Consequence } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
+import type { LoadOptions } from "@flotilla/compose";
 import { COMPOSE_FILE_NAMES } from "@flotilla/compose/internal";
-import { unitFilesIn } from "@flotilla/deploy/internal";
+import { isAddition, unitFilesIn } from "@flotilla/deploy/internal";
 import { isWithin } from "@flotilla/internal";
 import type { Job } from "./protocol.js";
 
@@ -30,7 +31,7 @@ export interface Checkout {
   /** The first Compose file. Absent for a folder of units. */
   readonly mainFile: string | undefined;
   /** The options of the earlier deployment, as far as they were named. */
-  readonly options: { files?: string[]; envFiles?: string[]; profiles?: readonly string[] };
+  readonly options: Pick<LoadOptions, "files" | "overrideFiles" | "envFiles" | "profiles">;
   /** The earlier files that the commit lacks, by their recorded paths. */
   readonly kept: readonly string[];
   readonly consequences: readonly Consequence[];
@@ -61,10 +62,15 @@ export function arrange(job: Job): Checkout | undefined {
   const restored = restoreFiles(job, place);
   addVariables(job, directory, main === undefined ? lineForPodman : lineForCompose);
 
-  const files = main && named && [main, ...named.slice(1)].map((name) => resolve(directory, name));
+  const all = main && named && [main, ...named.slice(1)].map((name) => resolve(directory, name));
+  // The file that a move from Docker has added must not define a service that the commit lacks.
+  const { files, overrideFiles } = Object.groupBy(all || [], (path) =>
+    isAddition({}, job.project, path) ? "overrideFiles" : "files",
+  );
   const hasOwnProfiles = origin?.profiles?.join() !== origin?.defaultProfiles?.join();
   const options = {
-    ...(files && { files }),
+    files,
+    overrideFiles,
     ...(origin?.envFiles && { envFiles: origin.envFiles.map(place) }),
     ...(hasOwnProfiles &&
       !job.variables["COMPOSE_PROFILES"] && { profiles: origin?.profiles ?? [] }),
