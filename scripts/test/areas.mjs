@@ -67,7 +67,7 @@ export const AREAS = {
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
       harnessTests("compatibility/paths-upgrade compatibility/samples folders/paths"),
-      harnessTests("migrate compatibility/moved-server-upgrade"),
+      harnessTests("migrate compatibility/moved-server-upgrade compatibility/released-guard"),
       harnessTests(
         "simulation windows compatibility/up compatibility/data ingress/compose packages/deploy",
       ),
@@ -89,11 +89,13 @@ export const AREAS = {
     sources: [
       cli("migrate"),
       commands("migrate"),
-      packages("internal/src/tree-copy internal/src/docker-guard"),
-      features("local-paths/docker-guard"),
+      packages("internal/src/tree-copy internal/src/docker-guard internal/src/host-jobs"),
+      features("local-paths/docker-guard local-paths/docker-scripts docker-api/guard"),
       daemon("daemon/uninstall/docker-guard"),
     ],
-    tests: [harnessTests("migrate compatibility/moved-server-upgrade")],
+    tests: [
+      harnessTests("migrate compatibility/moved-server-upgrade compatibility/released-guard"),
+    ],
   },
   "Docker's API": {
     sources: [features("docker-api"), cli("containers"), commands("docker")],

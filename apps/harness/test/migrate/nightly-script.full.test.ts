@@ -69,8 +69,7 @@ it.runIf(canRunSystemdServer && isInstalled(postgres))(
     }, 50);
     onTestFinished(() => clearInterval(watch));
 
-    const plan = await server.sh(migrate("from-docker"));
-    expect.soft(plan).toMatch(/\/srv\/shop\/backup.sh:3, which \/etc\/cron.d\/backup uses/);
+    expect.soft(await server.sh(migrate("from-docker"))).not.toContain("backup.sh");
 
     const evenings = [
       async () => undefined,
@@ -87,11 +86,13 @@ it.runIf(canRunSystemdServer && isInstalled(postgres))(
     }
     expect(await query("SELECT night FROM nights")).toBe("0\n1\n2");
 
-    // Neither a Compose that bypasses the plug-in nor a user without access to Flotilla starts it.
+    // Neither a Compose that bypasses the plug-in nor a user without access to Docker starts it.
     await server.sh("flotilla image save localhost:5000/postgres:1 | docker load");
     await server.fails("cd shop; /usr/libexec/docker/cli-plugins/docker-compose up -d");
-    const asUser = "setpriv --reuid nobody --regid docker --clear-groups env HOME=/tmp";
-    expect(await server.fails(`cd shop; ${asUser} docker compose up -d`)).toContain("as root");
+    const asUser = "setpriv --reuid nobody --regid nogroup --clear-groups env HOME=/tmp";
+    expect(await server.fails(`cd shop; ${asUser} docker compose up -d`)).toContain(
+      "may use Docker",
+    );
     expect(most).toBe(1);
 
     await server.sh("flotillad uninstall");

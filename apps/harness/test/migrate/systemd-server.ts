@@ -46,24 +46,32 @@ export class SystemdServer extends Server {
   readonly client: TestHost;
   readonly scratch = mkdtempSync(join(tmpdir(), "flotilla-migrate-"));
   readonly host: TestHost;
-  readonly #network: TestNetwork;
+  readonly network: TestNetwork;
+  readonly #binds: readonly string[];
   #system: SystemdHost | undefined;
 
-  private constructor(network: TestNetwork, host: TestHost, client: TestHost) {
+  private constructor(
+    network: TestNetwork,
+    host: TestHost,
+    client: TestHost,
+    binds: readonly string[],
+  ) {
     super();
-    this.#network = network;
+    this.#binds = binds;
+    this.network = network;
     this.host = host;
     this.ip = host.ip;
     this.client = client;
   }
 
-  /** Boots a server that has Docker and the image `NOTES`, but no Flotilla yet. */
-  static async start(): Promise<SystemdServer> {
+  /** Boots a server that has Docker and the image `NOTES`, but no Flotilla yet. It also sees `binds`. */
+  static async start(binds: readonly string[] = []): Promise<SystemdServer> {
     const network = await TestNetwork.create();
     const server = new SystemdServer(
       network,
       await network.addHost("server"),
       await network.addHost("client"),
+      binds,
     );
     try {
       await server.#boot();
@@ -102,12 +110,14 @@ export class SystemdServer extends Server {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#system?.[Symbol.asyncDispose]();
-    await this.#network[Symbol.asyncDispose]();
+    await this.network[Symbol.asyncDispose]();
     rmSync(this.scratch, { recursive: true, force: true, maxRetries: 10 });
   }
 
   async #boot(): Promise<void> {
-    const binds = [REPOSITORY, DEBIAN, DOCKER_ROOT].map((path) => realpathSync(path));
+    const binds = [REPOSITORY, DEBIAN, DOCKER_ROOT, ...this.#binds].map((path) =>
+      realpathSync(path),
+    );
     const image = realpathSync(join(DEBIAN, "root"));
     const options = { containers: true, image, binds, server: this.host };
     this.#system = await SystemdHost.boot(this.scratch, options);

@@ -66,7 +66,7 @@ describe("a Debian 13 server with Debian's Docker and a nightly script", { timeo
     rows.push(row);
     expect((await get(ROWS)).split("\n")).toEqual(expect.arrayContaining(rows));
 
-    const inDocker = await asRoot("docker ps --format {{.Names}}");
+    const inDocker = await asRoot("env FLOTILLA_GUARD=off docker ps --format {{.Names}}");
     expect(inDocker).toBe(side === "Docker" ? "shop-web-1" : "");
     const runs = (await engine.vm.sh("uniq /srv/shop/bound/writers")).split("\n");
     expect(runs, "the runs that have written, in turn").toEqual([...new Set(runs)]);

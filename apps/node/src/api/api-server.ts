@@ -61,6 +61,12 @@ const TIMES = { headersTimeout: 60_000, requestTimeout: 0 };
 
 /** Serves the API on a TCP address and a unix socket. */
 export class ApiServer implements AsyncDisposable {
+  /** Answers a request that has arrived on another unix socket, whose caller `allow` names. Never rejects. */
+  readonly handle: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    allow: Allow,
+  ) => Promise<void>;
   /** The last one is the listener on loopback. */
   readonly #servers: readonly [tcp: TcpServer, local: Server, ...TcpServer[]];
   readonly #options: ApiServerOptions;
@@ -133,6 +139,7 @@ export class ApiServer implements AsyncDisposable {
     });
     this.#handle = handle;
     this.#shells = new BrowserShells(createServer(TIMES, overTcp));
+    this.handle = handle;
     this.#tls = tls;
     const loopback = options.alsoOnLoopback ? [this.#createListener(tls)] : [];
     this.#servers = [this.#createListener(tls), local, ...loopback];

@@ -44,7 +44,9 @@ export const FINDING_CODES = {
     "writes-in-hidden-copy": "A container has written to a copy of a path that it no longer sees.",
     "also-runs-in-docker":
       "Docker runs a container with the name or the data of a project that Flotilla runs.",
-    "docker-guard-missing": "Nothing keeps Docker from starting a project that has moved from it.",
+    "docker-guard-missing":
+      "Docker's commands can miss a project that has moved from it, or start it again.",
+    "script-reads-old-data": "A job reads the old copy of a volume that has moved from Docker.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
     "volume-writes-lost": "A failover has lost writes, and nobody has acknowledged that.",

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import {
   CONTEXT_OPTIONS,
@@ -6,12 +7,13 @@ import {
 } from "@flotilla/client/internal/context";
 import type { Command } from "commander";
 import type { ContextOf } from "../../command-context.js";
-import { CliError } from "../../errors.js";
+import { CliError, Exit } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { formatOption } from "../../output/format-option.js";
 import type { Output } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { deleteStoredFiles } from "../../saved-contexts/context-bundle.js";
+import { contextFor } from "../../saved-contexts/context-for.js";
 import { writeContexts } from "../../saved-contexts/contexts-file.js";
 import { addCertificates } from "./certificates.js";
 
@@ -103,6 +105,14 @@ export function addContexts(
       writeContexts(environment, { ...stays, contexts: rest });
       deleteStoredFiles(environment, contexts[name], rest);
       await report(command, name, `Removed context ${name}\n`);
+    });
+  // The guard of `flotilla migrate` calls this, because a user's present context may be another cluster's.
+  context
+    .command("find <ca-file>", { hidden: true })
+    .action(async (file: string, _: unknown, command: Command) => {
+      const found = contextFor(environment, await readFile(file, "utf8"));
+      if (found === undefined) throw new Exit(1);
+      await outputOf(command).write(`${found.name}\n`);
     });
   addCertificates(context, contextOf, outputOf, environment);
 }

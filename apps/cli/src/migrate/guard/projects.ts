@@ -2,16 +2,20 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import {
+  GUARD_SOCKETS,
+  type GuardedName,
   type GuardedProjects,
   readWrapper,
   removeWrappers,
   writablePaths,
 } from "@flotilla/internal/docker-guard";
 import { ownProgram } from "../../local-process/own-program.js";
+import type { MovedProject } from "../journal/records.js";
 import type { Session } from "../session.js";
+import { admitUsers, dockerGroup } from "./users.js";
 import { hasWrapper, updateWrapper, type WrapperSettings, writeWrapper } from "./wrappers.js";
 
-/** The side that gets a project's `docker compose` commands. During a switch, neither does. */
+/** The side that gets a project's `docker` commands. During a switch, neither does. */
 export type Route = "flotilla" | "neither" | "docker";
 
 type Projects = readonly { readonly name: string }[];
@@ -30,6 +34,7 @@ export async function installWrappers(
   const paths = await wrappablePaths(session);
   const settings = await settingsOf(session, withRoute(await guardedAt(paths), projects, route));
   for (const path of paths) await writeWrapper(path, settings);
+  if (paths.length > 0) await admitUsers(session, settings);
 }
 
 /** Tells whether {@link installWrappers} has nothing to change for these moved projects. */
@@ -67,27 +72,53 @@ function withRoute(before: GuardedProjects, projects: Projects, route: Route): G
   const moving = before.moving.filter((name) => !names.includes(name));
   if (route === "flotilla") moved.push(...names);
   if (route === "neither") moving.push(...names);
-  return { moved: moved.sort(), moving: moving.sort() };
+  const kept = before.names.filter(({ project }) => [...moved, ...moving].includes(project));
+  return { moved: moved.sort(), moving: moving.sort(), names: kept };
 }
 
 async function guardedAt(paths: readonly string[]): Promise<GuardedProjects> {
   const wrappers = await Promise.all(paths.map(readWrapper));
   const moved = new Set(wrappers.flatMap((wrapper) => wrapper?.moved ?? []));
   const moving = new Set(wrappers.flatMap((wrapper) => wrapper?.moving ?? []));
-  return { moved: [...moved], moving: [...moving] };
+  const names = wrappers.flatMap((wrapper) => wrapper?.names ?? []);
+  return { moved: [...moved], moving: [...moving], names };
+}
+
+/** `blocked` has the networks that the moves have taken from Docker. */
+function namesOf(moved: MovedProject, blocked: readonly string[]): GuardedName[] {
+  const { name: project, footprint, adopted, volumes, definedNetworks, externalNetworks } = moved;
+  const named = (kind: GuardedName["kind"], names: readonly string[]): GuardedName[] =>
+    names.map((name) => ({ kind, name, project }));
+  return [
+    ...named("container", footprint?.names ?? (adopted ? [adopted.name] : [])),
+    ...named(
+      "network",
+      [...definedNetworks, ...externalNetworks].filter((name) => blocked.includes(name)),
+    ),
+    ...named(
+      "volume",
+      Object.values(volumes).map(({ name }) => name),
+    ),
+  ];
 }
 
 async function settingsOf(
-  { api, docker, environment, machine }: Session,
+  { api, docker, environment, journal, machine }: Session,
   guarded: GuardedProjects,
 ): Promise<WrapperSettings> {
   // The volumes and the socket are both in the daemon's data directory.
   const { volumes } = await api.volumes.importDirectory(machine);
   const socket = join(dirname(volumes), "api.sock");
+  const routed = [...guarded.moved, ...guarded.moving];
+  const blocked = journal.state.networks.map(({ network }) => network.Name);
+  const recorded = journal.state.projects.filter(({ name }) => routed.includes(name));
   return {
     ...guarded,
+    names: [...guarded.names, ...recorded.flatMap((project) => namesOf(project, blocked))],
     dockerSocket: docker.socket,
+    dockerGroup: (await dockerGroup(docker.socket))?.name ?? "",
+    sockets: GUARD_SOCKETS,
     program: ownProgram(environment),
-    endpoint: existsSync(socket) ? `unix://${socket}` : undefined,
+    endpoint: existsSync(socket) ? `unix://${socket}` : "",
   };
 }

@@ -3,6 +3,7 @@ import { expect, it, vi } from "vitest";
 import { planRepair } from "./repair.js";
 
 vi.mock("./projects.js", () => ({ areWrapped: () => true, wrappablePaths: () => wrapperPaths() }));
+vi.mock("./users.js");
 vi.mock("../plan/host-jobs/index.js", () => ({ hostJobRows: () => [] }));
 
 /** Plans the repair of a wrapped project whose old container is on these networks. */
@@ -13,6 +14,7 @@ function planFor(Networks, DockerRootDir = "/var/lib/docker") {
       Labels: { "com.docker.compose.project": "lan", "com.docker.compose.oneoff": "False" },
     },
     State: { Running: false },
+    Mounts: [],
     HostConfig: { NetworkMode: "host" },
     NetworkSettings: { Networks },
   };

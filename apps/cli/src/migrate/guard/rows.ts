@@ -1,5 +1,6 @@
 // The plan's rows for the guard: what it installs, what it cannot stop, and the jobs that are affected.
 import { existsSync } from "node:fs";
+import { basename } from "node:path";
 import { originalOf, readWrapper, wrapperPaths } from "@flotilla/internal/docker-guard";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
@@ -11,6 +12,7 @@ import { note, type Row, someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { escapesBlocks } from "./old-containers.js";
 import { wrappablePaths } from "./projects.js";
+import { dockerUsers } from "./users.js";
 
 const SUBJECT = "this server";
 
@@ -33,6 +35,8 @@ export async function guardRows(
     } else rows.push(await wrapperRow(path));
   }
 
+  if (wrappable.length > 0) rows.push(...(await accessRows(session)), ...mountRows(wrappable, all));
+
   const names = networks.map(({ network }) => network.Name);
   if (names.length > 0) {
     const text = `Docker gets empty networks named ${someOf(names)}, on which no container can start`;
@@ -44,7 +48,7 @@ export async function guardRows(
     const own = all.filter((container) => projectOf(container) === name && !isOneOff(container));
     const exposed = own.filter((container) => escapesBlocks(container, blocked)).map(nameOf);
     if (exposed.length === 0) continue;
-    const text = `no moved network blocks ${someOf(exposed)}, so docker run or another Compose, as in a user's ~/.docker or a container, can create a second one`;
+    const text = `no moved network blocks ${someOf(exposed)}, so docker run or another Compose, as in a container, can create a second one`;
     rows.push(note(name, text, "flotilla doctor reports a second container"));
   }
 
@@ -54,11 +58,40 @@ export async function guardRows(
 async function wrapperRow(path: string): Promise<Row> {
   const isTaken = existsSync(path) && (await readWrapper(path)) === undefined;
   const kept = isTaken ? `; the present program is kept as ${originalOf(path)}` : "";
-  const text = `${path} will send Compose commands for moved projects to Flotilla${kept}`;
+  const commands = basename(path) === "docker" ? "commands" : "Compose commands";
+  const text = `${path} will send ${commands} for moved projects to Flotilla${kept}`;
   return { action: "guard", subject: SUBJECT, text };
 }
 
+async function accessRows({ api, docker }: Session): Promise<Row[]> {
+  const users = await dockerUsers(docker.socket);
+  if (users === undefined) return [];
+  const text = `the guard serves root and ${users}, who may use Docker`;
+  const rows: Row[] = [{ action: "guard", subject: SUBJECT, text }];
+  if ((await api.machines()).length > 1) {
+    const limit = `the cluster has other machines, so those users need a context of their own to create or remove containers, as with docker compose up`;
+    const hint =
+      "run flotilla context create USER --role deploy, and as that user, the command that it prints";
+    rows.push(note(SUBJECT, limit, hint));
+  }
+  return rows;
+}
+
+/** A container that mounts a wrapper lacks the program beside it. */
+function mountRows(wrapped: readonly string[], all: readonly DockerContainer[]): Row[] {
+  return all.flatMap((container) =>
+    container.Mounts.filter(({ Source }) => wrapped.includes(Source)).map(({ Source }) => {
+      const text = `${nameOf(container)} mounts ${Source}, and from its next start gets the guard's script, which cannot run there`;
+      return note(SUBJECT, text, `mount ${originalOf(Source)} instead`);
+    }),
+  );
+}
+
 function unwrappedRow(reason: string): Row {
-  const text = `${reason}, so Compose commands will not reach Flotilla`;
-  return note(SUBJECT, text, "write flotilla compose in your scripts");
+  const text = `${reason}, so its commands will not reach Flotilla`;
+  return note(
+    SUBJECT,
+    text,
+    "flotilla docker link DIRECTORY writes programs for your scripts' PATH",
+  );
 }

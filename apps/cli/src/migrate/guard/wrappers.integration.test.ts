@@ -41,7 +41,10 @@ async function install(settings = {}) {
     await writeWrapper(path, {
       moved: ["shop", "my-blog"],
       moving: ["wiki"],
-      dockerSocket: "/run/docker.sock",
+      names: [],
+      dockerGroup: "",
+      sockets: root,
+      dockerSocket: join(root, "docker.sock"),
       program: [join(root, "it's flotilla")],
       endpoint: `unix://${root}/api.sock`,
       ...settings,
@@ -68,7 +71,7 @@ beforeEach(() => {
     `#!/bin/sh
     case "$*" in
       "context inspect "*remote) echo ssh://far ;;
-      "context inspect "*) echo unix:///run/docker.sock ;;
+      "context inspect "*) echo unix://${root}/docker.sock ;;
       *) exec ${plugin} "$@" ;;
     esac`,
   );
@@ -81,6 +84,7 @@ beforeEach(() => {
   write("bin/systemctl", "#!/bin/sh\n");
   write("shop/compose.yaml", "name: shop");
   write("other/compose.yaml", "name: other");
+  write("named/compose.yaml", "name: shop");
   // Compose 1 prints no name.
   write("My-Blog/compose.yaml", "services:");
   write("renamed/compose.yaml", "services:");
@@ -94,13 +98,13 @@ describe("a wrapper", () => {
   it.each([
     ["cd other; docker compose up -d", "real [compose] [up] [-d]"],
     ["cd shop; docker compose -p sho down -v", "real [compose] [-p] [sho] [down] [-v]"],
-    ["cd shop; docker compose ls", "real [compose] [ls]"],
+    ["cd shop; docker compose version", "real [compose] [version]"],
     ["cd shop; docker docker-cli-plugin-metadata", "real [docker-cli-plugin-metadata]"],
     ["cd shop; FLOTILLA_GUARD=off docker compose up", "real [compose] [up]"],
     ["cd shop; DOCKER_HOST=tcp://far:2376 docker compose up", "real [compose] [up]"],
     [
-      "cd shop; docker -Hunix:///run/user.sock compose up",
-      "real [-Hunix:///run/user.sock] [compose] [up]",
+      "cd shop; docker -Hunix:///none/user.sock compose up",
+      "real [-Hunix:///none/user.sock] [compose] [up]",
     ],
     ["cd shop; docker -c remote compose up", "real [-c] [remote] [compose] [up]"],
     [
@@ -116,6 +120,7 @@ describe("a wrapper", () => {
       "COMPOSE_PROJECT_NAME=shop docker compose exec db \"it's \\$(id)\" ''",
       "flotilla [docker] [compose] [exec] [db] [it's $(id)] []",
     ],
+    ["cd named; docker compose stop", "flotilla [docker] [compose] [stop]"],
     ["cd My-Blog; docker-compose stop", "flotilla [docker] [compose] [stop]"],
     ["cd renamed; docker-compose stop", "flotilla [docker] [compose] [stop]"],
     [

@@ -1,24 +1,29 @@
-// Installs compose-wrapper.sh in place of each Compose that scripts find.
+// Installs the script of script/ in place of each `docker` and Compose that scripts find.
 import { chmod, link, lstat, readFile, rename } from "node:fs/promises";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import {
   divertPackage,
   type GuardedProjects,
   originalOf,
   readWrapper,
+  type Wrapper,
 } from "@flotilla/internal/docker-guard";
 import { makeDirectories, replaceFile } from "@flotilla/internal/node";
 import { quoted } from "../../local-process/own-program.js";
 import { newMoveId } from "../journal/records.js";
-import TEMPLATE from "./compose-wrapper.sh?raw";
+import COMMON from "./script/common.sh?raw";
+import COMPOSE from "./script/compose.sh?raw";
+import DOCKER from "./script/docker.sh?raw";
+import HTTP_GET from "./script/http-get.pl?raw";
+import MAIN from "./script/main.sh?raw";
+
+/** One file has all parts, so that it works without anything else of Flotilla. */
+const TEMPLATE = [COMMON, COMPOSE, DOCKER, MAIN].join("\n");
 
 /** The settings that are written into a wrapper. */
-export interface WrapperSettings extends GuardedProjects {
-  readonly dockerSocket: string;
+export interface WrapperSettings extends Wrapper {
   /** The words that run `flotilla`. */
   readonly program: readonly string[];
-  /** The daemon's socket as `unix://PATH`. Without it, the caller's context applies. */
-  readonly endpoint: string | undefined;
 }
 
 /** Writes the wrapper at a path. A program that is there is kept beside it. */
@@ -48,18 +53,18 @@ export async function hasWrapper(path: string, settings: WrapperSettings): Promi
 
 function replaceScript(path: string, text: string): Promise<void> {
   // Docker would take docker-compose.new for a plug-in.
-  const temporary = `${dirname(path)}/.docker-compose.new`;
+  const temporary = `${dirname(path)}/.${basename(path)}.new`;
   return replaceFile(path, text, { exactMode: 0o755, temporary });
 }
 
-/** Gives a program its second name, so that its path always has a Compose. */
+/** Gives a program its second name, so that its path always has one. */
 async function keepOriginal(path: string): Promise<void> {
   const original = originalOf(path);
   const present = await lstat(path).catch(() => undefined);
   const earlier = await lstat(original).catch(() => undefined);
   if (present === undefined || present.ino === earlier?.ino) return;
 
-  // An upgrade of Compose has replaced an earlier wrapper.
+  // An upgrade has replaced an earlier wrapper.
   if (earlier !== undefined) await rename(original, `${original}.before-${newMoveId()}`);
   await link(path, original);
 }
@@ -67,11 +72,14 @@ async function keepOriginal(path: string): Promise<void> {
 function wrapperText(path: string, settings: WrapperSettings): string {
   const values: Readonly<Record<string, string>> = {
     original: originalOf(path),
-    is_plugin: path.includes("/cli-plugins/") ? "1" : "",
+    role: roleAt(path),
     docker_socket: settings.dockerSocket,
+    docker_group: settings.dockerGroup,
+    sockets: settings.sockets,
     flotilla: settings.program.map(quoted).join(" "),
     node_directory: dirname(process.execPath),
-    endpoint: settings.endpoint ?? "",
+    endpoint: settings.endpoint,
+    http_get: HTTP_GET,
   };
   const text = TEMPLATE.replace(
     /^_(\w+)=''$/gm,
@@ -80,8 +88,15 @@ function wrapperText(path: string, settings: WrapperSettings): string {
   return withProjects(text, settings);
 }
 
-function withProjects(text: string, { moved, moving }: GuardedProjects): string {
+function roleAt(path: string): string {
+  if (basename(path) === "docker") return "docker";
+  return path.includes("/cli-plugins/") ? "plugin" : "standalone";
+}
+
+function withProjects(text: string, { moved, moving, names }: GuardedProjects): string {
+  const words = new Set(names.map(({ kind, name, project }) => `${kind}:${name}=${project}`));
   return text
+    .replace(/^_names=.*/m, () => `_names=${quoted([...words].sort().join(" "))}`)
     .replace(/^_moved=.*/m, () => `_moved=${quoted(moved.join(" "))}`)
     .replace(/^_moving=.*/m, () => `_moving=${quoted(moving.join(" "))}`);
 }

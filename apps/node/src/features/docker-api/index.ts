@@ -9,6 +9,7 @@ import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import { devicesFeature } from "../devices/index.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
+import { localPathsFeature } from "../local-paths/index.js";
 import { networkFeature } from "../network/index.js";
 import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/index.js";
 import { SECRET_CONSUMERS, type Secrets, secretsFeature } from "../secrets/index.js";
@@ -21,6 +22,7 @@ import type { DockerApi } from "./endpoints/docker-api.js";
 import { socketFindings } from "./findings.js";
 import { DOCKER_API_FOLLOWERS } from "./followers.js";
 import { grantLeftovers, grantRoutes } from "./grant-routes.js";
+import { type DockerServers, GuardSockets } from "./guard/sockets.js";
 import { SocketHook } from "./hook.js";
 import { proxyDrain } from "./proxy-drain.js";
 import { DOCKER_API_KINDS } from "./records.js";
@@ -44,6 +46,7 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
   needs: {
     devices: devicesFeature,
     images: imagesFeature,
+    localPaths: localPathsFeature,
     network: networkFeature,
     projects: projectsFeature,
     secrets: secretsFeature,
@@ -83,13 +86,16 @@ async function openDockerApi(
       refusals,
     });
   }
-  const serverFor = (caller: () => DockerClient): Server =>
+  const serverOf: DockerServers = (answer) =>
     dockerServer((exchange) => {
       api ??= loadApi();
-      api
-        .then((one) => one.handle({ ...exchange, caller }))
-        .catch(() => exchange.response.destroy());
+      api.then((one) => answer(one, exchange)).catch(() => exchange.response.destroy());
     }).on("error", (error) => log.warn({ reason: messageOf(error) }, "a Docker socket has failed"));
+  const serverFor = (caller: () => DockerClient): Server =>
+    serverOf((one, exchange) => one.handle({ ...exchange, caller }));
+  const guard = new GuardSockets(context, serverOf);
+  // A job that systemd orders after the daemon must find them.
+  await guard.update();
   const requested = config["docker-socket"];
   const own = new MachineSocket(
     requested || resolve(directory.path, "docker.sock"),
@@ -125,6 +131,7 @@ async function openDockerApi(
       machine: async () => [
         ...(await socketFindings(config.name, requested ? own : undefined, hook)),
         ...refusals.findings(),
+        ...guard.findings(),
       ],
     },
     start(running) {
@@ -145,11 +152,12 @@ async function openDockerApi(
       hook.start(units.supervisor).catch((error: unknown) => {
         log.warn({ reason: messageOf(error) }, "cannot delete the sockets of earlier containers");
       });
+      guard.start(running);
       markStarted(running);
     },
     async close() {
       hook.close();
-      await own.close();
+      await Promise.all([own.close(), guard.close()]);
       void api?.then(
         (one) => one.close(),
         () => undefined,

@@ -13,6 +13,12 @@ import { askDocker, type DockerContainer, runningInDocker } from "./docker-conta
 
 const JOURNAL = "/var/lib/flotilla-migrate/journal.json";
 
+/** The folder and the files with which Docker's Compose ran a project. */
+interface ComposeFiles {
+  readonly directory: string;
+  readonly files: readonly string[];
+}
+
 /** The fields of the move's journal that this file reads. */
 interface Journal {
   readonly projects: readonly {
@@ -20,6 +26,9 @@ interface Journal {
     readonly definedNetworks: readonly string[];
     readonly externalNetworks: readonly string[];
     readonly footprint?: Footprint;
+    readonly adopted?: object;
+    readonly remembered: ComposeFiles;
+    readonly volumes: Readonly<Record<string, { readonly name: string }>>;
   }[];
   readonly networks: readonly { readonly network: { readonly Name: string } }[];
   readonly move?: unknown;
@@ -67,7 +76,7 @@ export async function guardFindings(context: FeatureContext): Promise<KnownFindi
       severity: "warning",
       code: "docker-guard-missing",
       where: machine,
-      what: `a script's docker compose up could start a second copy of ${names.join(", ")}, which moved from Docker`,
+      what: `a script's docker command could miss ${names.join(", ")}, which moved from Docker, or start a second copy`,
       hint: `on ${machine}, run flotilla migrate from-docker ${names.join(" ")}`,
     },
   ];
@@ -98,6 +107,22 @@ export function twinsAmong(
 export async function movedFootprints(): Promise<Map<string, Footprint | undefined>> {
   const projects = (await readJournal())?.projects ?? [];
   return new Map(projects.map(({ name, footprint }) => [name, footprint]));
+}
+
+/** Returns the names of the volumes of which Docker has only an old copy. A move in progress has none. */
+export async function movedVolumes(): Promise<string[]> {
+  const journal = await readJournal();
+  if (journal === undefined || journal.move) return [];
+  return journal.projects.flatMap(({ volumes, footprint }) => [
+    ...Object.values(volumes).map(({ name }) => name),
+    ...(footprint?.volumes ?? []),
+  ]);
+}
+
+/** Returns the files of the moved projects, by project. A container of `docker run` had none. */
+export async function movedComposeFiles(): Promise<Map<string, ComposeFiles>> {
+  const projects = (await readJournal())?.projects.filter(({ adopted }) => !adopted) ?? [];
+  return new Map(projects.map(({ name, remembered }) => [name, remembered]));
 }
 
 /** Removes the guard's networks from Docker, and from its old containers. Throws if Docker is stopped. */

@@ -12,6 +12,7 @@ import {
 } from "../projects/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { guardFindings } from "./docker-guard.js";
+import { oldDataFindings } from "./docker-scripts.js";
 import { dockerVolumeRoutes } from "./docker-volumes.js";
 import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
 import { EditTracker } from "./edits.js";
@@ -25,7 +26,7 @@ import { uploadsHook } from "./uploads/hook.js";
 import { uploadWriteRoutes } from "./uploads/routes.js";
 import { UploadWatch } from "./uploads/watch.js";
 
-export { movedButInDocker, removeGuardFromDocker } from "./docker-guard.js";
+export { movedButInDocker, movedComposeFiles, removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
 export { UploadCopy } from "./uploads/upload-copy.js";
 
@@ -57,6 +58,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
           ...(await missingOverrideFindings(context)),
           ...(await dockerWriterFindings(context)),
           ...(await guardFindings(context)),
+          ...(await oldDataFindings(context.config.name)),
         ],
       },
       start({ router }) {

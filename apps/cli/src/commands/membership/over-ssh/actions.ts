@@ -16,6 +16,7 @@ import {
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
 import { storeBundle } from "../../../saved-contexts/context-bundle.js";
+import { contextFor } from "../../../saved-contexts/context-for.js";
 import { mayHaveRules, readLogins, saveLogin } from "../../../saved-contexts/ssh-logins.js";
 import { warnOfCredentials } from "../outdated-credentials.js";
 import { nextSteps } from "./next-steps.js";
@@ -31,7 +32,6 @@ import {
 import {
   addEndpoints,
   clientOf,
-  contextFor,
   freeName,
   problemOf,
   reachable,

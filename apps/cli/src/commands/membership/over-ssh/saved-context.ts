@@ -1,4 +1,3 @@
-import { existsSync, readFileSync } from "node:fs";
 import { type Client, createClient } from "@flotilla/client";
 import {
   endpointsOf,
@@ -16,23 +15,6 @@ import { writeContexts } from "../../../saved-contexts/contexts-file.js";
 import type { Server } from "./server.js";
 
 const REQUEST_MS = 10_000;
-
-/** Returns the saved context that has a certificate for the cluster with this CA. */
-export function contextFor(
-  environment: Environment,
-  ca: string | undefined,
-): { readonly name: string; readonly context: NamedContext } | undefined {
-  const { current, contexts } = readContexts(environment);
-  const names = Object.keys(contexts).filter((name) => {
-    const { caFile, certFile } = contexts[name] ?? {};
-    if (caFile === undefined || certFile === undefined || !existsSync(caFile)) return false;
-    // During a rotation, either side may have two CAs.
-    const saved = readFileSync(caFile, "utf8");
-    return (ca?.match(/-----BEGIN[^-]+-----[^-]+/g) ?? []).some((one) => saved.includes(one));
-  });
-  const name = names.find((each) => each === current) ?? names[0];
-  return name === undefined ? undefined : { name, context: contexts[name]! };
-}
 
 /** Returns a client for a context. */
 export function clientOf(context: NamedContext, ssh: SshOptions): Client {

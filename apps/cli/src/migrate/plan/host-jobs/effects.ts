@@ -1,32 +1,18 @@
-// Decides what a move does to one line of a script.
-
+// Decides whether a line of a script cannot work after a move. The guard serves all others.
 import { dirname, resolve } from "node:path";
-import { isWithin } from "@flotilla/internal";
-import { isDataPath } from "@flotilla/internal/docker-guard";
-import { mountsIn } from "./mounts.js";
+import { type DockerData, readsOldData } from "@flotilla/internal/host-jobs";
 
 /** What moves, and what stays in Docker. */
-export interface Moving {
-  /** The containers that move, with their volumes and the sources of their writable bind mounts. */
-  readonly containers: readonly {
-    readonly name: string;
-    readonly volumes: readonly string[];
-    readonly binds: readonly string[];
-  }[];
-  /** The names of the containers and volumes that move. */
-  readonly names: readonly string[];
-  readonly stayingNames: readonly string[];
+export interface Moving extends DockerData {
+  readonly movedContainers: readonly string[];
+  readonly stayingContainers: readonly string[];
   readonly stayingProjects: readonly string[];
   /** The folders that have only projects that stay. */
   readonly stayingFolders: readonly string[];
-  /** Docker's data directory. */
-  readonly dockerRoot: string;
 }
 
 /** The circumstances in which a line runs. */
 export interface Caller {
-  /** The users other than root who may run it. */
-  readonly users: readonly string[];
   /** Its working directory, as the script has last written it. */
   readonly folder: string | undefined;
   /** The path of `flotilla`. A hint gives it in full, because cron's PATH lacks /usr/local/bin. */
@@ -36,39 +22,37 @@ export interface Caller {
 /** The text follows the place of a line. */
 export interface Effect {
   readonly text: string;
-  readonly hint?: string;
+  readonly hint: string;
 }
 
 /** Docker's command or a variable for it, and its own options. */
 export const DOCKER: string = String.raw`(?<!flotilla +)(?:(?<![\w.-])docker|\$\{?DOCKER\w*\}?)"?(?: +-\S+)*`;
 const COMPOSE = new RegExp(`${DOCKER}(?: +|-)compose(?![\\w.-])(.*)`);
-const CONTAINER_VERB = new RegExp(
-  `${DOCKER} +(?:container +)?(exec|cp|logs|inspect|start|stop|restart|kill|pause|unpause)\\b`,
+const LACKING_VERB = new RegExp(
+  `${DOCKER} +(?:container +)?(attach|commit|diff|export|pause|unpause|wait)\\b`,
 );
-const RUN = new RegExp(`${DOCKER} +(?:container +)?run\\b`);
 const PRUNE = new RegExp(`${DOCKER} +(?:system|container|volume) +prune\\b`);
-const COPYING_PROGRAM = /\b(?:borg|cp|duplicity|kopia|rclone|restic|rsync|tar|zip)\b/;
 
-const BACKUP_HINT = "use flotilla volume backup, or turn on backups with flotilla backup configure";
+const BACKUP_HINT =
+  "turn on backups with flotilla backup configure, or use docker run -v VOLUME:/data";
+const PAUSE_HINT = "use stop and start";
 
 /** Returns the effects of a move on a line, which has no comment. */
 export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[] {
-  const words = line.split(/[^\w.-]+/);
-  const namesMoved = words.some((word) => moving.names.includes(word));
-  // A line that names neither side, as one with a variable does, may mean a moved container.
-  const mayMeanMoved = namesMoved || !words.some((word) => moving.stayingNames.includes(word));
   const effects: Effect[] = [];
 
   const composeArguments = COMPOSE.exec(line)?.[1];
   if (composeArguments !== undefined && !isForStaying(composeArguments, moving, caller))
-    effects.push(composeEffect(composeArguments, caller));
+    effects.push(...composeEffects(composeArguments, caller));
 
-  const verb = CONTAINER_VERB.exec(line)?.[1];
-  if (verb !== undefined && mayMeanMoved) effects.push(verbEffect(verb, caller));
+  const verb = LACKING_VERB.exec(line)?.[1];
+  if (verb !== undefined && mayMeanMoved(line, moving)) {
+    const text = `calls docker ${verb}, which fails for a moved container`;
+    const hint = verb.endsWith("pause") ? PAUSE_HINT : "its error names the replacement";
+    effects.push({ text, hint });
+  }
 
-  if (RUN.test(line)) effects.push(...runEffects(line, moving, mayMeanMoved, caller));
-
-  if (readsVolumes(line, moving.dockerRoot) && mayMeanMoved) {
+  if (readsOldData(line, moving)) {
     const text = "reads Docker's volume directory, which will keep the data from before the move";
     effects.push({ text, hint: BACKUP_HINT });
   }
@@ -78,6 +62,15 @@ export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[
     effects.push({ text, hint: "copy such files first; to-docker creates new containers" });
   }
   return effects;
+}
+
+/** A line that names neither side, as one with a variable does, may mean a moved container. */
+function mayMeanMoved(line: string, { movedContainers, stayingContainers }: Moving): boolean {
+  const words = line.split(/[^\w.-]+/);
+  return (
+    words.some((word) => movedContainers.includes(word)) ||
+    !words.some((word) => stayingContainers.includes(word))
+  );
 }
 
 /** Tells whether a line's only Compose command is surely for a project that stays in Docker. */
@@ -93,81 +86,18 @@ function isForStaying(rest: string, moving: Moving, { folder }: Caller): boolean
   return moving.stayingFolders.includes(resolve("/unknown", folder ?? ".", given));
 }
 
-function composeEffect(rest: string, { users, flotilla }: Caller): Effect {
+function composeEffects(rest: string, { flotilla }: Caller): Effect[] {
+  const effects: Effect[] = [];
   if (/ down\b[^;&|]* (?:-v|--volumes|--rmi)\b/.test(rest)) {
     const text = "deletes volumes or images with Compose, which is refused for a moved project";
-    return { text, hint: `write ${flotilla} compose down, if it should delete them in Flotilla` };
+    effects.push({
+      text,
+      hint: `use ${flotilla} compose down, if it should delete them in Flotilla`,
+    });
   }
   if (/ (?:un)?pause\b/.test(rest)) {
     const text = "pauses containers with Compose, which fails for a moved project";
-    return { text, hint: "write stop and start instead" };
-  }
-  const text = "calls Compose, which the guard keeps from running a moved project in Docker";
-  if (users.length === 0) return { text };
-  return { text, hint: `run it as root, because ${users.join(", ")} cannot reach Flotilla` };
-}
-
-/** A volume is copied, so Docker keeps an old one. A bind mount is used in place, so both sides reach it. */
-function runEffects(
-  line: string,
-  { containers }: Moving,
-  mayMeanMoved: boolean,
-  { flotilla }: Caller,
-): Effect[] {
-  const unquoted = line.replaceAll(/["']/g, "");
-  const lenders = [...unquoted.matchAll(/--volumes-from[ =]+([^ :]+)(:ro)?/g)];
-  const borrowed = lenders.flatMap(([, lender = "", readOnly]) => {
-    const container = containers.find(({ name }) => name === lender);
-    const sources = container ? [...container.volumes, ...container.binds] : [lender];
-    return sources.map((source) => ({ source, isReadOnly: readOnly !== undefined }));
-  });
-  const mounts = [...mountsIn(line), ...borrowed];
-  const effects: Effect[] = [];
-
-  const volumes = containers.flatMap((container) => container.volumes);
-  const mayBeMovedVolume = (source: string): boolean =>
-    volumes.includes(source) ||
-    (mayMeanMoved && volumes.length > 0 && /^[^/]*[$`][^/]*$/.test(source));
-  if (mounts.some(({ source }) => mayBeMovedVolume(source))) {
-    const text = "calls docker run, which will get Docker's old copy of a moved volume";
-    effects.push({ text, hint: `write ${flotilla} docker run` });
-  }
-
-  const written = mounts
-    .flatMap(({ source, isReadOnly }) => (isReadOnly ? [] : source))
-    .filter(isDataPath);
-  const live = containers
-    .flatMap(({ binds }) => binds)
-    .find((bind) => written.some((source) => isWithin(source, bind) || isWithin(bind, source)));
-  if (live !== undefined) {
-    const text = `calls docker run, which can write to ${live} while a moved container does`;
-    effects.push({
-      text,
-      hint: "turn it off if it starts a second server, or mount that with :ro",
-    });
-  }
-
-  const words = unquoted.split(/[ =:,]+/);
-  const named = containers.find(({ name }) => words.includes(name));
-  if (named !== undefined && lenders.length + effects.length === 0) {
-    const text = `calls docker run, which will not reach the moved container ${named.name}`;
-    effects.push({ text, hint: `write ${flotilla} docker run` });
+    effects.push({ text, hint: PAUSE_HINT });
   }
   return effects;
-}
-
-function verbEffect(verb: string, { flotilla }: Caller): Effect {
-  const text = `calls docker ${verb}, which will not reach a moved container`;
-  const replacement = { kill: "stop -t 0", pause: "stop", unpause: "start" }[verb] ?? verb;
-  return { text, hint: `write ${flotilla} docker ${replacement}` };
-}
-
-function readsVolumes(line: string, dockerRoot: string): boolean {
-  const included = line.replace(/--exclude[ =]\S+/g, "");
-  const paths = included.split(/[\s"'=:,;]+/).map((word) => word.replace(/\/+$/, ""));
-  const roots = [dockerRoot, "/var/lib/docker"];
-  const isInVolumes = (path: string): boolean =>
-    roots.some((root) => `${path}/`.startsWith(`${root}/volumes/`));
-  const copiesRoot = COPYING_PROGRAM.test(line) && paths.some((path) => roots.includes(path));
-  return copiesRoot || paths.some(isInVolumes);
 }

@@ -36,94 +36,75 @@ function makeRoot(files) {
 
 const notesIn = async (root) => (await hostJobRows(FACTS, root)).map(({ text }) => text);
 
-it("follows cron lines and services into the files that they use", async () => {
+it("follows cron lines and services into the files that they use, and names every line", async () => {
   const root = makeRoot({
     "/etc/passwd": "ann:x:1000:1000::/home/ann:/bin/sh\n",
     "/etc/cron.d/nightly": "0 3 * * * root cd /srv/shop && ./backup.sh >/srv/out.txt 2>&1\n",
-    "/srv/out.txt": "docker stop shop-db-1",
-    "/srv/shop/backup.sh": '#!/bin/sh\n. "$(dirname "$0")/lib/dump.sh"\ndocker compose down\n',
-    "/srv/shop/lib/dump.sh": "DB=shop-db-1\ndocker \\\n  exec $DB pg_dump\ndocker exec $DB true\n",
+    "/srv/out.txt": "docker pause shop-db-1",
+    "/srv/shop/backup.sh": '#!/bin/sh\n. "$(dirname "$0")/lib/dump.sh"\ndocker compose down -v\n',
+    "/srv/shop/lib/dump.sh": "V=/data/docker/volumes\ntar \\\n  -c $V/a\ntar -c $V/shop_data\n",
     "/var/spool/cron/crontabs/ann": "@daily flock /tmp/lock ~/bin/save\n",
     "/home/ann/bin/save": "#!/bin/bash\nrestic backup --files-from /etc/restic/paths\n",
     "/etc/restic/paths": "/home\n/data/docker/volumes\n",
     "/etc/systemd/system/bounce.service": "[Service]\nExecStart=-bounce\nExecStop=-/opt/halt\n",
-    "/opt/halt": "#!/bin/sh\ndocker stop shop-db-1\n",
+    "/opt/halt": "#!/bin/sh\ndocker pause shop-db-1\n",
     "/etc/cron.daily/tidy": "#!/bin/sh\ntidy-up\n",
     "/usr/local/bin/tidy-up": "#!/bin/sh\ndocker system prune -af\n",
   });
 
   expect((await notesIn(root)).sort()).toEqual([
     expect.stringMatching(/^\/etc\/restic\/paths:2, which \S+ann uses, reads Docker's volume/),
-    expect.stringMatching(/^\/opt\/halt:2, which \S+bounce.service uses, calls docker stop/),
-    expect.stringMatching(/^\/srv\/shop\/backup.sh:3, which \S+nightly uses, calls Compose/),
-    expect.stringMatching(/^\/srv\/shop\/lib\/dump.sh:2, .* calls docker exec/),
+    expect.stringMatching(/^\/opt\/halt:2, which \S+bounce.service uses, calls docker pause/),
+    expect.stringMatching(/^\/srv\/shop\/backup.sh:3, which \S+nightly uses, deletes volumes/),
+    ...[1, 2, 4].map((line) => expect.stringMatching(`^/srv/shop/lib/dump.sh:${line}, .* reads`)),
     expect.stringMatching(/^\/usr\/local\/bin\/tidy-up:2, .* prunes/),
   ]);
 });
 
 it.each([
-  ["/usr/bin/docker container start shop-db-1", /calls docker start/],
-  ["docker ps -q | xargs docker stop", /calls docker stop/],
-  ['"$DOCKER" exec $(docker ps -qf name=db) dump', /calls docker exec/],
-  ["docker run --rm -v shop_data:/data alpine tar -c /data", /old copy/],
-  ["docker run --rm --volumes-from $name alpine tar -c /data", /old copy/],
-  ["docker run --mount type=volume,src=shop_data,dst=/d alpine ls", /old copy/],
-  ["docker run --name shop-db-1 -v /mnt/shop-db-1:/files app", /can write to \/mnt\/shop-db-1 /],
-  ["docker run --network container:shop-db-1 alpine ls", /not reach the moved container/],
+  ["/usr/bin/docker container export shop-db-1", /calls docker export/],
+  ["docker ps -q | xargs docker pause", /calls docker pause/],
   ["rsync -a /var/lib/docker/ nas:", /volume directory/],
   ["tar -c /data/docker/volumes/shop_data/_data", /volume directory/],
+  ["tar -c /data/docker/volumes/ci_cache /data/docker/volumes/$name", /volume directory/],
+  ["docker run -v /data/docker/volumes:/all:ro alpine tar -c /all", /volume directory/],
   ["docker-compose -f a.yml down -v", /refused/],
-  ["cd /srv/ci && docker compose -f ../shop/compose.yaml up", /calls Compose/],
-  ["docker compose -p ci stop; docker compose -p shop stop", /calls Compose/],
-  ["docker compose pause db", /pauses/],
+  ["cd /srv/ci && docker compose -f ../shop/compose.yaml down --rmi all", /refused/],
+  ["docker compose -p ci stop; docker compose -p shop pause", /pauses/],
 ])("names %s", async (line, text) => {
   const root = makeRoot({ "/etc/crontab": `0 3 * * * root ${line}\n` });
   expect(await notesIn(root)).toEqual([expect.stringMatching(text)]);
 });
 
 it.each([
-  "docker exec ci cleanup",
+  "docker exec shop-db-1 pg_dump",
+  "docker ps -q | xargs docker stop",
+  "docker run --rm -v shop_data:/data alpine tar -c /data",
+  "docker compose -p shop down",
+  "docker pause ci",
   "docker compose -p ci down -v",
-  "cd /srv/ci && docker compose up -d",
-  "docker-compose -f /srv/ci/compose.yaml pull",
+  "cd /srv/ci && docker compose pause",
+  "docker-compose -f /srv/ci/compose.yaml down -v",
   "tar -c /data/docker/volumes/ci_cache",
-  "flotilla docker exec shop-db-1 pg_dump",
-  "true # docker stop shop-db-1",
-  "docker run --rm certbot renew",
-  "docker run --rm -v /mnt/shop-db-1:/files:ro alpine tar -c /files",
+  "flotilla docker compose down -v",
+  "true # docker pause shop-db-1",
   "restic backup / --exclude /var/lib/docker",
   "cp docker-compose.yml /backup",
 ])("does not name %s", async (line) => {
-  expect(await notesIn(makeRoot({ "/etc/crontab": `0 3 * * * root ${line}\n` }))).toEqual([]);
+  expect(await notesIn(makeRoot({ "/etc/crontab": `0 3 * * * ann ${line}\n` }))).toEqual([]);
 });
 
-it.each([
-  ["/etc/cron.d/job", "0 3 * * * root /opt/job.sh", false],
-  ["/etc/cron.d/job", "@daily ann /opt/job.sh", true],
-  ["/var/spool/cron/crontabs/root", "0 3 * * * /opt/job.sh", false],
-  ["/var/spool/cron/crontabs/ann", "0 3 * * * /opt/job.sh", true],
-  ["/etc/systemd/system/job.service", "ExecStart=/opt/job.sh", false],
-  ["/etc/systemd/system/job.service", "User=ann\nExecStart=/opt/job.sh", true],
-])("asks for root only if %s with %j has another user", async (path, content, asks) => {
-  const root = makeRoot({ [path]: content, "/opt/job.sh": "docker compose up -d" });
-  const hints = (await hostJobRows(FACTS, root)).map(({ hint }) => hint);
-  expect(hints).toEqual([asks ? expect.stringMatching(/as root, because ann/) : undefined]);
-});
-
-it.each([
-  "docker exec shop-db-1 pg_dump",
-  "docker run -v shop_data:/data busybox",
-  "docker compose down -v",
-])("gives flotilla's full path for %s, because cron's PATH lacks its folder", async (line) => {
+it("gives flotilla's full path, because cron's PATH lacks its folder", async () => {
   vi.stubEnv("PATH", "/usr/sbin:/usr/local/bin:/usr/bin");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const root = makeRoot({ "/etc/crontab": `@daily root ${line}`, "/usr/local/bin/flotilla": "" });
+  const crontab = "@daily root docker compose down -v";
+  const root = makeRoot({ "/etc/crontab": crontab, "/usr/local/bin/flotilla": "" });
   const [{ hint }] = await hostJobRows(FACTS, root);
-  expect(hint).toMatch(/^write \/usr\/local\/bin\/flotilla (docker|compose) /);
+  expect(hint).toMatch(/^use \/usr\/local\/bin\/flotilla compose /);
 });
 
 it("ends at loops, pipes and deep chains", async () => {
-  const chain = [1, 2, 3, 4, 5].map((n) => [`/s/${n}.sh`, `/s/${n + 1}.sh /s/1.sh; docker kill x`]);
+  const chain = [1, 2, 3, 4, 5].map((n) => [`/s/${n}.sh`, `/s/${n + 1}.sh /s/1.sh; docker wait x`]);
   const root = makeRoot({
     "/etc/crontab": "/s/1.sh /s/pipe /s/loop",
     ...Object.fromEntries(chain),

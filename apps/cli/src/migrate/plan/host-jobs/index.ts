@@ -1,13 +1,12 @@
-// Names the server's cron jobs and systemd units that a move affects.
+// Names the lines of the server's cron jobs and systemd units that cannot work after a move.
 import { existsSync } from "node:fs";
 import { delimiter, isAbsolute, join } from "node:path";
-import { isDataPath } from "@flotilla/internal/docker-guard";
+import { placeOf, readJobFiles } from "@flotilla/internal/host-jobs";
 import { composeLabel, nameOf, projectOf } from "../../docker/labels.js";
 import type { DockerContainer } from "../../docker/types.js";
 import type { MovedProject } from "../../journal/records.js";
 import { note, type Row } from "../rows.js";
 import { effectsOf, type Moving } from "./effects.js";
-import { placeOf, readJobFiles } from "./job-files.js";
 
 export { rerunRefusals } from "./reruns.js";
 
@@ -25,16 +24,13 @@ export async function hostJobRows(facts: JobFacts, root = "/"): Promise<Row[]> {
   const flotilla = findCommand(root);
   const rows: Row[] = [];
   for (const file of await readJobFiles(root)) {
-    const { path, job, users, lines } = file;
-    const reported = new Set<string>();
+    const { path, job, lines } = file;
     let folder = lines.map(({ text }) => /^WorkingDirectory=(.*)/.exec(text)?.[1]).find(Boolean);
     for (const { number, text } of lines) {
       // Each line of a crontab starts in the home directory.
       if (path === job && /crontab|cron\.d\/|spool/.test(path)) folder = undefined;
       folder = /\b(?:cd|pushd) +["']?([^ "';&|]+)/.exec(text)?.[1] ?? folder;
-      for (const effect of effectsOf(text, moving, { users, folder, flotilla })) {
-        if (reported.has(effect.text)) continue;
-        reported.add(effect.text);
+      for (const effect of effectsOf(text, moving, { folder, flotilla })) {
         rows.push(note("this server", `${placeOf(file, number)} ${effect.text}`, effect.hint));
       }
     }
@@ -59,20 +55,13 @@ function movingOf({ projects, containers, dockerRoot }: JobFacts): Moving {
     some.flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
   const foldersOf = (some: readonly DockerContainer[]): string[] =>
     some.flatMap((one) => composeLabel(one, "project.working_dir") ?? []);
-  const bindsOf = ({ Mounts }: DockerContainer): string[] =>
-    Mounts.filter(({ Type, RW }) => Type === "bind" && RW)
-      .map(({ Source }) => Source)
-      .filter(isDataPath);
   return {
-    containers: own.map((one) => ({
-      name: nameOf(one),
-      volumes: volumesOf([one]),
-      binds: bindsOf(one),
-    })),
-    names: [...own.map(nameOf), ...volumesOf(own)],
-    stayingNames: [...others.map(nameOf), ...volumesOf(others)],
+    dockerRoot,
+    movedVolumes: volumesOf(own),
+    stayingVolumes: volumesOf(others),
+    movedContainers: own.map(nameOf),
+    stayingContainers: others.map(nameOf),
     stayingProjects: others.flatMap((one) => projectOf(one) ?? []),
     stayingFolders: foldersOf(others).filter((folder) => !foldersOf(own).includes(folder)),
-    dockerRoot,
   };
 }

@@ -1,12 +1,12 @@
-// The guard cannot block `docker run`, so a job that repeats it would start a second copy of a moved container.
+// A job that repeats a moved container's `docker run` would start a second copy of it.
 import { isDataPath } from "@flotilla/internal/docker-guard";
+import { type JobFile, placeOf, readJobFiles } from "@flotilla/internal/host-jobs";
 import { nameOf } from "../../docker/labels.js";
 import type { DockerContainer } from "../../docker/types.js";
 import type { Pair } from "../../sides.js";
 import { isAnonymous } from "../as-run/container-mounts.js";
 import { type Row, refusal } from "../rows.js";
 import { DOCKER } from "./effects.js";
-import { type JobFile, placeOf, readJobFiles } from "./job-files.js";
 import { isService, isUserService, liveUnitsOf, withSpecifiers } from "./live-units.js";
 import { mountsIn } from "./mounts.js";
 

@@ -25,19 +25,21 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** `GET /containers/json`. */
-export const listContainers: Endpoint = (call) => {
+export const listContainers: Endpoint = (call) => reply(call.response, summariesFor(call));
+
+/** Returns the answer to `GET /containers/json`. */
+export function summariesFor(call: DockerCall): object[] {
   const filters = readFilters(call);
   const limit = Number(call.query.get("limit")) || 0;
   const all = flag(call, "all") || filters.has("status") || limit > 0;
   const test = testOf(filters, filtersOf(call));
   const listed = visible(call).filter((entry) => (all || isUp(entry.details)) && test(entry));
   const now = Date.now();
-  const summaries = (limit > 0 ? listed.slice(0, limit) : listed).map((entry) => ({
+  return (limit > 0 ? listed.slice(0, limit) : listed).map((entry) => ({
     ...summaryOf(entry),
     Status: statusText(entry.details, now),
   }));
-  reply(call.response, summaries);
-};
+}
 
 function isUp({ dockerState }: DockerDetails): boolean {
   return dockerState === "running" || dockerState === "restarting";

@@ -8,9 +8,10 @@ import type { DockerClient } from "../access/clients.js";
 import type { Refusals, RefusedCall } from "../refusals.js";
 import { CONNECTIONS_MAX } from "../sockets/files.js";
 import { Catalog, type CatalogOptions } from "../view/catalog.js";
+import type { Entry } from "../view/entries.js";
 import { findRuntimes } from "../view/runtimes.js";
 import { UsageSampler } from "../view/usage.js";
-import { API_VERSION, type Backend, DockerError, Refusal, reply } from "./call.js";
+import { API_VERSION, type Backend, DockerError, type Endpoint, Refusal, reply } from "./call.js";
 import { Execs } from "./execs.js";
 import { Submissions } from "./submissions.js";
 import { ping } from "./system.js";
@@ -39,6 +40,10 @@ export interface Exchange {
   readonly signal: AbortSignal;
   /** Returns the caller on the request's socket. The function stands for that socket. */
   readonly caller: () => DockerClient;
+  /** Answers in place of the endpoint for the request's path, for the container or volume `name`. */
+  readonly target?: readonly [Endpoint, name: string];
+  /** Replaces the containers that the endpoint sees. */
+  readonly narrow?: (entries: ReadonlyMap<string, Entry>) => ReadonlyMap<string, Entry>;
 }
 
 /** Answers the requests of all of a machine's Docker sockets. */
@@ -109,14 +114,15 @@ export class DockerApi {
     return open;
   }
 
-  async #answer({ request, response, upgraded, signal, caller }: Exchange): Promise<void> {
-    const [, minor, path = "", search] =
-      /^(?:\/v\d+\.(\d+))?([^?]*)\??(.*)$/s.exec(request.url ?? "") ?? [];
+  async #answer(exchange: Exchange): Promise<void> {
+    const { request, response, upgraded, signal, caller, target, narrow } = exchange;
+    const { minor, path, search } = partsOf(request);
     if (path === "/_ping") return ping({ response });
-    const [endpoint, name] = endpointFor(`${request.method} ${path}`, caller());
+    const [endpoint, name] = target ?? endpointFor(`${request.method} ${path}`, caller());
     this.#catalog ??= new Catalog(this.#options);
     const catalog = this.#catalog;
-    const entries = await catalog.read();
+    const all = await catalog.read();
+    const entries = narrow?.(all) ?? all;
     const execs = this.#execs.getOrInsertComputed(caller, () => new Execs());
     await endpoint({
       request,
@@ -129,11 +135,21 @@ export class DockerApi {
       submissions: this.#submissions,
       name: decodeURIComponent(name),
       query: new URLSearchParams(search),
-      minor: Number(minor ?? Infinity),
+      minor,
       client: caller(),
       backend: this.#backend,
     });
   }
+}
+
+/** Splits a request's URL. `minor` is the minor number of the API version, which `path` lacks. */
+export function partsOf({ url = "" }: IncomingMessage): {
+  minor: number;
+  path: string;
+  search: string;
+} {
+  const [, minor, path = "", search = ""] = /^(?:\/v\d+\.(\d+))?([^?]*)\??(.*)$/s.exec(url) ?? [];
+  return { minor: Number(minor ?? Infinity), path, search };
 }
 
 /** Describes an error that Docker would not have had. The cluster's access rules also cause some. */
@@ -146,7 +162,7 @@ function refusedCall(error: unknown, status: number): RefusedCall | undefined {
 }
 
 /** Docker's errors have only a message, so it includes the hint. */
-function describe(error: unknown): [status: number, message: string] {
+export function describe(error: unknown): [status: number, message: string] {
   if (error instanceof DockerError) return [error.status, error.message];
   if (error instanceof URIError) return [400, "the path has an invalid escape"];
   const [status, { error: known }] = ClientError.is(error)

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { chmod, lstat, rm, stat } from "node:fs/promises";
+import { chmod, chown, lstat, rm, stat } from "node:fs/promises";
 import type { Server } from "node:http";
 import { messageOf } from "@flotilla/internal";
 import { isListening } from "./probe.js";
@@ -7,7 +7,7 @@ import { isListening } from "./probe.js";
 /** Linux's limit on the path of a unix socket (unix(7)), including the terminating NUL. */
 const PATH_BYTES_MAX = 108;
 
-/** The socket for programs on the machine. Only the daemon's user can open it. */
+/** A socket for programs on the machine. Until it is shared, only the daemon's user can open it. */
 export class MachineSocket {
   readonly path: string;
   /** The reason why it is not served. */
@@ -34,6 +34,18 @@ export class MachineSocket {
     const isOwn =
       this.#server.listening && (await identityOf(path)) === (await identityOf(this.path));
     return !isOwn && isListening(path);
+  }
+
+  /** Gives the socket an owner, a group and a mode, so that other users can open it. */
+  async share(uid: number, gid: number, mode: number): Promise<void> {
+    await this.#opened;
+    if (!this.#server.listening) return;
+    const now = await stat(this.path);
+    if (now.uid === uid && now.gid === gid && (now.mode & 0o777) === mode) return;
+    // The new group must not get the old mode meanwhile.
+    await chmod(this.path, mode & 0o600);
+    await chown(this.path, uid, gid);
+    await chmod(this.path, mode);
   }
 
   async close(): Promise<void> {

@@ -35,7 +35,6 @@ const READINGS = [
 /** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
 const EXCEPTIONS = {
   "../packages/deploy/src/folder/plan/placement-query.ts": "writes a unit to ask where it may run",
-  "cli/src/migrate/plan/host-jobs/job-files.ts": "reads the services of the server's own systemd",
   "node/src/api/auth/readers/shown-keys.ts": "lists the keys that a reader sees",
   "node/src/state/units/unit-models.ts": "turns a file into fields",
   "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",

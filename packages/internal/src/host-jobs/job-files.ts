@@ -14,7 +14,7 @@ const CRONTAB_FOLDERS = ["/var/spool/cron", "/var/spool/cron/crontabs"];
 const COMMAND_FOLDERS = ["/usr/local/bin", "/usr/local/sbin"];
 /** The files of packages, of the kernel and of Docker and Flotilla themselves, and logs. */
 const SKIPPED =
-  /^\/(?:usr\/(?!local\/)|s?bin\/|lib|dev\/|proc\/|sys\/|var\/log\/)|\/(?:docker(?:-compose|\.service(?:\.d\/.*)?)?|flotillad?(?:-[\w-]+)?(?:\.service)?)$|\.log$/;
+  /^\/(?:usr\/(?!local\/)|s?bin\/|lib|dev\/|proc\/|sys\/|var\/log\/)|\/(?:(?:original-)?docker(?:-compose|\.service(?:\.d\/.*)?)?|flotillad?(?:-[\w-]+)?(?:\.service)?)$|\.log$/;
 
 /** A line without its comment, and with the values of the variables that its file has set. */
 export interface Line {
