@@ -55,7 +55,7 @@ export const AREAS = {
   },
   "following Git": {
     sources: [features("git"), commands("git")],
-    tests: [harnessTests("git")],
+    tests: [harnessTests("git docs/git dashboard/git projects/folders")],
   },
   Compose: {
     sources: [

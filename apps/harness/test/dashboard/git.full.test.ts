@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHROMIUM, launchBrowser, startDashboard } from "../../src/dashboard/browser.js";
 import { script } from "../compose/test-project.js";
-import { withBusybox } from "../git/commands.js";
 import { canServeGit, checked, Forge, type Repository, settled } from "../git/servers.js";
+import { grant } from "../git/site.js";
 import {
   canRunNetworkCluster,
   type NetworkCluster,
@@ -45,7 +45,7 @@ describe.runIf(canRun)("the page of a project that follows Git", { timeout: 300_
     forge = await Forge.start(cluster.root, cluster.client);
     repository = forge.repository("public/home");
     first = repository.push(files({ web: service(), old: service() }), `Add the shop ${MARKUP}`);
-    await withBusybox(cluster.machines[0], "shop");
+    await grant(cluster, "shop");
     const settings = { ca: forge.ca, directory: "apps/shop", intervalMs: 86_400_000 };
     await cluster.api.git.follow("shop", { url: repository.httpsUrl, ...settings });
     await settled(cluster.api, "shop", first);
@@ -117,6 +117,7 @@ describe.runIf(canRun)("the page of a project that follows Git", { timeout: 300_
       const { page, card } = await cardOf("blog", device);
       await card.getByText(deployKey).waitFor();
       expect(await card.getByRole("link").count()).toBe(0);
+      expect(await page.getByText("flotilla compose").count()).toBe(0);
       expect(await defectsOf(page, `git key ${name}`)).toEqual([]);
     },
   );

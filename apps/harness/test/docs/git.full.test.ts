@@ -1,8 +1,8 @@
 // Follows the guide "Deploy from Git". A server of the test stands in for GitHub, and busybox for nginx.
 import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
-import { withBusybox } from "../git/commands.js";
 import { canServeGit, Forge, settled } from "../git/servers.js";
+import { grant } from "../git/site.js";
 import { canRunIngress } from "../ingress/pebble.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { untilFinished } from "../support.js";
@@ -24,7 +24,7 @@ it.runIf(canRunNetworkCluster && canRunIngress && canServeGit)(
     const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
     const [server] = cluster.machines;
     await cluster.loadBusybox();
-    await withBusybox(server, "shop");
+    await grant(cluster, "shop");
     const forge = untilFinished(await Forge.start(cluster.root, cluster.client));
     const repository = forge.repository("shop");
     repository.push(served("first"), "Add the shop");

@@ -10,8 +10,9 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
-import { hinted, publicly, refused, withBusybox } from "./commands.js";
+import { hinted, publicly, refused } from "./commands.js";
 import { canServeGit, Forge } from "./servers.js";
+import { grant } from "./site.js";
 
 const app = (more = {}) => ({
   services: {
@@ -33,7 +34,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("flotilla git", { timeout: 3
   async function following(name: string, files: object, ...options: string[]) {
     const repository = forge.repository(`public-${name}`);
     repository.push(files, "Begin");
-    await withBusybox(n1, name);
+    await grant(cluster, name);
     await n1.ok("git", "follow", name, ...publicly(forge, repository, "1d"), ...options);
     return repository;
   }
@@ -52,7 +53,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("flotilla git", { timeout: 3
   it("prints a deploy key once, and each command that it then names works", async () => {
     const repository = forge.repository("keyed");
     const commit = repository.push({ "compose.yaml": app() }, "Add \x1b[2Jthe app");
-    await withBusybox(n1, "keyed");
+    await grant(cluster, "keyed");
     const printed = await n1.ok("git", "follow", "keyed", repository.sshUrl, "--interval=1d");
     expect(printed).toContain(`The server's host key is ${forge.hostKey}`);
     const [key] = /^ssh-ed25519 .*/m.exec(printed);
@@ -82,7 +83,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("flotilla git", { timeout: 3
   it("asks for a private CA and for a token, which it reads from a file and never prints", async () => {
     const repository = forge.repository("private");
     repository.push({ "compose.yaml": app() });
-    await withBusybox(n1, "private");
+    await grant(cluster, "private");
     const withFile = (text: string, file: string) =>
       hinted(text, "git follow").map((word) => (word === "FILE" ? file : word));
 

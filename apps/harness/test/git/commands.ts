@@ -10,12 +10,6 @@ export const publicly = (forge: Forge, { httpsUrl }: Repository, interval = "5s"
   `--interval=${interval}`,
 ];
 
-/** Creates a project that may use the tests' image, which no registry has. */
-export async function withBusybox({ api }: Machine, project: string): Promise<void> {
-  await api.projects.create(project);
-  await api.projects.changeGrants(project, { grant: { images: ["localhost/busybox"] } });
-}
-
 /** Runs a command that must exit with 1, and returns its error output. */
 export async function refused(machine: Machine, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await machine.flotilla(...args);

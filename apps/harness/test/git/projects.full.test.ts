@@ -13,8 +13,9 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 import { processesOf, untilRunIn } from "../observe.js";
-import { hinted, publicly, refused, withBusybox } from "./commands.js";
+import { hinted, publicly, refused } from "./commands.js";
 import { canServeGit, Forge, settled } from "./servers.js";
+import { grant } from "./site.js";
 
 const service = (more = {}) =>
   script("exec sleep 9999", { deploy: { update_config: { monitor: "0s" } }, ...more });
@@ -56,7 +57,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("following", { timeout: 300_
       ),
       "quadlets/site/index.html": "one",
     });
-    await withBusybox(n1, "notes");
+    await grant(cluster, "notes");
     const variables = `${writeFolder(join(cluster.root, "notes"), { env: "KEY=a b\n" })}env`;
     const options = ["--directory=quadlets", "--env-file", variables];
     await n1.ok("git", "follow", "notes", ...publicly(forge, repository), ...options);
@@ -119,7 +120,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("following", { timeout: 300_
     });
     const names = ["built", "plain"];
     for (const name of names) {
-      await withBusybox(n1, name);
+      await grant(cluster, name);
       await n1.ok(
         "git",
         "follow",
@@ -162,7 +163,7 @@ describe.runIf(canRunNetworkCluster && canServeGit)("following", { timeout: 300_
       });
       const files = { ".env": "PASSWORD=hunter2\n", "library/a.jpg": "photo", "app.conf": "one" };
       const project = shellProject(cluster, name, model("1"), files);
-      await withBusybox(n1, name);
+      await grant(cluster, name);
       await project.ok("flotilla compose up -d");
       const web = `${name}-web@1`;
       await inside(web, "echo rows >/data/rows");

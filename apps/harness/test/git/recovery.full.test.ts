@@ -8,8 +8,9 @@ import { writeFiles } from "../images/support.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
 import { untilFinished } from "../support.js";
-import { hinted, withBusybox } from "./commands.js";
+import { hinted } from "./commands.js";
 import { canServeGit, Forge, settled } from "./servers.js";
+import { grant } from "./site.js";
 
 const FLAGS = ["--ingress=false"];
 
@@ -32,7 +33,7 @@ async function followPrivately(cluster, files: object) {
   const forge = untilFinished(await Forge.start(cluster.root, cluster.client));
   const repository = forge.repository("shop");
   repository.push(files);
-  await withBusybox(cluster.machines[0], "shop");
+  await grant(cluster, "shop");
   const variables = join(writeFiles(cluster.root, { env: "KEY=hunter2\n" }), "env");
   const options = ["--interval=5s", "--env-file", variables];
   const printed = await cluster.ok("git", "follow", "shop", repository.sshUrl, ...options);

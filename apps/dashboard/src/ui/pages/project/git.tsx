@@ -36,6 +36,7 @@ export function GitCard({ followed }: { readonly followed: GitFollow }): VNode {
   const { url, branch, state, obstacle, deployed, newest, file, isFolder } = followed;
   const link = forgeLink(followed);
   const condition = STATES[state] ?? { tone: "idle", label: state };
+  const isReplaced = obstacle?.reason === "manual-change";
   return (
     <article class="card deployment git" aria-label="Git">
       <div>
@@ -48,7 +49,7 @@ export function GitCard({ followed }: { readonly followed: GitFollow }): VNode {
         </p>
       </div>
       <dl class="facts">
-        <Commit label="Deployed commit" commit={deployed} />
+        <Commit label={isReplaced ? "Last commit from Git" : "Deployed commit"} commit={deployed} />
         {newest?.id !== deployed?.id && <Commit label="Newest commit" commit={newest} />}
       </dl>
       {obstacle && <Obstacle followed={followed} obstacle={obstacle} tone={condition.tone} />}

@@ -69,9 +69,12 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
                 <Fault key={unit.name} unit={unit} />
               ))}
               <CurrentDeployment query={deployments} />
-              <Section title="Services">
-                <ServiceTable project={name} members={members} />
-              </Section>
+              {/* An empty table advises an `up`, which would pause following. */}
+              {(members.length > 0 || !git.data) && (
+                <Section title="Services">
+                  <ServiceTable project={name} members={members} />
+                </Section>
+              )}
               <ResourceUse of={{ project: name }} live={containers} />
             </>
           ),

@@ -73,6 +73,6 @@ function consequencesOf(job: Job, plan: ProjectPlan, removed: readonly string[])
   if (!job.isTakeover || changed.length === 0) return consequences;
   const changes = changed.map(({ action, service }) => `${action} ${service}`).join(", ");
   const message = `the first commit differs from what is deployed, and would ${changes}`;
-  const hint = `push any local edits, and store the variables of your shell with flotilla git env ${job.project}`;
+  const hint = `push any local edits, and store the variables of your shell with flotilla git env ${job.project} --env-file FILE`;
   return [...consequences, consequence("differs-from-git", job.project, message, hint)];
 }
