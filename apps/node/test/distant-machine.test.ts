@@ -97,6 +97,31 @@ describe("the placement on a distant machine", () => {
     expect(view.machines.get("m3").value).toMatchObject({ name: "vps", ip, api, worker: true });
   });
 
+  it("accepts the labels of a worker behind NAT, which is not exposed", async () => {
+    const { declare, claim, put, admitted } = await startWorld();
+    await declare("any", service(""));
+    await declare("db", service("[X-Fleet]\nMachineMetadata=role=db"));
+    await claim({ metadata: { role: "db" } });
+    await put("member", "m3", { ...MEMBER, distant: { exposed: false } });
+    expect(admitted()).toEqual(["db.service"]);
+  });
+
+  it("keeps a unit there while the machine is down, until another machine suits it", async () => {
+    const { declare, planner, put, remove } = await startWorld();
+    const actions = () =>
+      planner
+        .current()
+        .plan()
+        .actions.map(({ type, machine }) => `${type} ${machine}`);
+    await put("override", "m3", { metadata: { zone: "cloud" } });
+    await declare("web", service("[X-Fleet]\nMachineMetadata=zone=cloud"), "m3");
+    await remove("machine", "m3");
+    expect(actions()).toEqual([]);
+
+    await put("override", "m2", { metadata: { zone: "cloud" } });
+    expect(actions()).toEqual(["unschedule m3", "schedule m2"]);
+  });
+
   it("gives it no standby, new volume or spare image, but a volume that a user moves there", async () => {
     const world = await startWorld();
     const { view, planner, catalog, put, remove, claim, unit } = world;
@@ -105,7 +130,7 @@ describe("the placement on a distant machine", () => {
     await remove("machine", "m1");
     const group = { units: ["db.service"], volumes: ["data"] };
 
-    expect(obstacle(world, group, "m3")).toMatch(/must select the machine/);
+    expect(obstacle(world, group, "m3")).toMatch(/must name the machine/);
     expect(
       chooseHome(view, planner.current(), { units: [], volumes: ["new"] }, [], undefined),
     ).toBe("m2");

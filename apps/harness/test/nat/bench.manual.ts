@@ -1,20 +1,37 @@
 // Figures for docs/reference/benchmarks.md: npm run bench:nat. Needs root, Caddy and WireGuard.
 import { spawn } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
-import { it } from "vitest";
+import { expect, it } from "vitest";
 import { BUSYBOX, type NetworkMachine, runOn } from "../network/cluster.js";
-import { DISTANT, type Line } from "./internet.js";
+import { DISTANT, type Line, shellIn } from "./internet.js";
 import { Sites, seesPaths } from "./sites.js";
 
 const ROUNDS = 7;
-const SERVER = "mkdir /www; truncate -s 40M /www/file; exec httpd -f -h /www";
+const MIB = 40;
+const SERVER = `mkdir /www; truncate -s ${MIB}M /www/file; exec httpd -f -h /www`;
 
 async function sh(machine: NetworkMachine, script: string): Promise<string> {
   const { code, stdout, stderr } = await machine.exec("sh", "-ec", script);
   if (code !== 0) throw new Error(stderr);
   return stdout.trim();
+}
+
+/** Returns the CPU time of all processes in the machines' network namespaces, in milliseconds. */
+function cpuMsOf(machines: readonly NetworkMachine[]): number {
+  const namespaces = machines.map(({ host }) => shellIn(host, "readlink /proc/self/ns/net").trim());
+  let ticks = 0;
+  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
+    try {
+      if (!namespaces.includes(readlinkSync(`/proc/${pid}/ns/net`))) continue;
+      const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1).split(" ");
+      ticks += Number(fields[11]) + Number(fields[12]);
+    } catch {
+      // The process has exited.
+    }
+  }
+  return ticks * 10;
 }
 
 /** Connects 10.99.0.1 on the rented server with 10.99.0.2 at home, with the MTU that wg-quick chooses. */
@@ -64,15 +81,21 @@ PublishPort=8080:80\n[X-Flotilla]\nIngress=bench.test 80 tls=off\n`;
     const answers = (port: number) =>
       waitFor(`port ${port}`, async () => (await request(port, "-I", "-m", "1")).code === 0);
     const rates = { 80: [] as number[], 81: [] as number[] };
+    const cpu = { 80: [] as number[], 81: [] as number[] };
     for (let round = 0; round < ROUNDS; round++) {
       for (const port of [80, 81] as const) {
         await answers(port);
-        const { stdout } = await request(port, "-w", "%{speed_download}");
+        const beforeMs = cpuMsOf([server, rented]);
+        const { code, stdout } = await request(port, "-w", "%{speed_download}");
+        expect(code).toBe(0);
+        cpu[port].push(Math.round((cpuMsOf([server, rented]) - beforeMs) / MIB));
         rates[port].push(Math.round(Number(stdout) / 125_000));
       }
     }
     const sorted = (values: number[]) => values.toSorted((a, b) => a - b).join(" ");
     console.log(`Mbit/s through ingress: ${sorted(rates[80])}; by hand: ${sorted(rates[81])}`);
+    // On a busy host, this varies less than the rate.
+    console.log(`CPU ms/MiB through ingress: ${sorted(cpu[80])}; by hand: ${sorted(cpu[81])}`);
 
     const outages: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {

@@ -46,6 +46,10 @@ export interface UnderlayState {
   readonly claimsAddress: boolean;
   /** The TCP ports of its API and store, which other firewalls must admit on the link. */
   readonly ports: readonly number[];
+  /** The only TCP ports of this host that an exposed machine may reach. */
+  readonly openPorts: readonly number[];
+  /** The subnet of its own containers. */
+  readonly subnet?: string | undefined;
   /** The host forwards packets between its peers. */
   readonly isRelay: boolean;
   readonly containerRange?: string | undefined;
@@ -104,7 +108,7 @@ export function containerPath(
 }
 
 /** Returns the underlay of the machine `own`, given all others. Their order decides among equal relays.
- * Only that machine knows its `ports`. */
+ * Only that machine knows its `ports` and `openPorts`. */
 export function planUnderlay(
   own: UnderlayMachine,
   others: readonly UnderlayMachine[],
@@ -132,6 +136,8 @@ export function planUnderlay(
     address,
     claimsAddress: isDistantRole(role),
     ports: [],
+    openPorts: [],
+    subnet: own.subnet,
     isRelay,
     containerRange,
     peers,

@@ -1,9 +1,11 @@
 // Turns the underlay of one host into the input of wg, ip and nft.
+
 import { isIP } from "node:net";
 import { parseAddress, parseCidr } from "../addresses.js";
 import { NetworkError } from "../errors.js";
 import { PREFIX, UNDERLAY_LINK, UNDERLAY_MTU, UNDERLAY_PORT, VETH_PREFIX } from "../names.js";
 import { checkPort } from "../state.js";
+import { underlayGuardRules } from "./underlay-guard.js";
 import { isDistantRole, type UnderlayState } from "./underlay-topology.js";
 
 /** The name of the underlay's nftables table (family `inet`). */
@@ -30,8 +32,10 @@ export interface ObservedUnderlay {
 }
 
 /** Throws `invalid-argument` unless every value that goes into a command has its expected form. */
-export function checkUnderlay({ address, ports, containerRange, peers }: UnderlayState): void {
-  ports.forEach(checkPort);
+export function checkUnderlay(state: UnderlayState): void {
+  const { address, ports, openPorts, containerRange, peers } = state;
+  [...ports, ...openPorts].forEach(checkPort);
+  if (state.subnet !== undefined) parseCidr(state.subnet);
   parseAddress(address);
   if (containerRange !== undefined) parseCidr(containerRange);
   for (const { address: peer, subnet, publicKey, endpoint = "::" } of peers) {
@@ -127,7 +131,8 @@ function routingRules({
 }
 
 /** Returns the input of `nft -f` that keeps the peers from the host's other addresses and networks. */
-export function planUnderlayTable({ address, isRelay, containerRange }: UnderlayState): string[] {
+export function planUnderlayTable(state: UnderlayState): string[] {
+  const { address, isRelay, containerRange } = state;
   const from = `iifname "${UNDERLAY_LINK}"`;
   const to = `oifname "${UNDERLAY_LINK}"`;
   const ofContainers = (side: string): string[] =>
@@ -142,6 +147,7 @@ export function planUnderlayTable({ address, isRelay, containerRange }: Underlay
     `add table inet ${UNDERLAY_TABLE}`,
     `delete table inet ${UNDERLAY_TABLE}`,
     `table inet ${UNDERLAY_TABLE} {`,
+    ...chain("guard", "filter hook prerouting priority mangle", underlayGuardRules(state)),
     ...chain("input", "filter hook input priority filter - 20", [
       `${from} ip daddr ${address} accept`,
       ...ofContainers(from),

@@ -11,5 +11,5 @@ export const reserved: Filter = {
       isPinned || peers.length > 0 || shape.metadata.some(([key]) => reservedFor.includes(key))
     );
   },
-  explain: () => "must select the machine by name or label to run",
+  explain: () => "must name the machine to run",
 };

@@ -20,6 +20,8 @@ export const UnderlayStateSchema: v.GenericSchema<unknown, UnderlayState> = v.ob
   address,
   claimsAddress: v.boolean(),
   ports: v.array(v.number()),
+  openPorts: v.array(v.number()),
+  subnet: v.optional(NetworkSchema),
   isRelay: v.boolean(),
   containerRange: v.optional(NetworkSchema),
   peers: v.array(

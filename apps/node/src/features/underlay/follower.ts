@@ -6,6 +6,7 @@ import { PassLoop } from "../../pass-loop.js";
 import { hasUnderlay, isDistant } from "../../state/membership/distant.js";
 import { encodeRecord } from "../../state/records.js";
 import type { FeatureContext } from "../feature.js";
+import type { Network } from "../network/index.js";
 import { UNDERLAY_INPUTS, underlayStateOf, withListeners } from "./state.js";
 
 const RETRY_MS = 5_000;
@@ -14,14 +15,20 @@ const RETRY_MS = 5_000;
 export class UnderlayFollower implements AsyncDisposable {
   readonly #context: FeatureContext;
   readonly #underlay: MachineUnderlay;
+  readonly #network: Pick<Network, "routedPorts">;
   readonly #stopWatching: () => void;
   readonly #abort = new AbortController();
   #loop: PassLoop | undefined;
-  #version: number | undefined;
+  #version: string | undefined;
   /** The last state that this process saved. `flotillad join` may have replaced it with a newer one. */
   #saved: string | undefined;
 
-  constructor(context: FeatureContext, underlay: MachineUnderlay) {
+  constructor(
+    context: FeatureContext,
+    underlay: MachineUnderlay,
+    network: Pick<Network, "routedPorts">,
+  ) {
+    this.#network = network;
     this.#context = context;
     this.#underlay = underlay;
     this.#stopWatching = context.view.onChange(() => this.#viewChanged());
@@ -36,7 +43,7 @@ export class UnderlayFollower implements AsyncDisposable {
 
   #viewChanged(): void {
     const { view, log } = this.#context;
-    const version = view.versionOf(...UNDERLAY_INPUTS);
+    const version = [view.versionOf(...UNDERLAY_INPUTS), ...this.#routedHostPorts()].join();
     // Saved records may be older than the saved underlay.
     if (!view.listed || version === this.#version) return;
     const isFirst = this.#version === undefined;
@@ -70,12 +77,16 @@ export class UnderlayFollower implements AsyncDisposable {
       return;
     }
 
-    const state = withListeners(planned, config);
+    const state = withListeners(planned, config, this.#routedHostPorts());
     const text = JSON.stringify(state);
     if (text === this.#saved) return;
     this.#underlay.files.writeState(state);
     this.#saved = text;
     await this.#underlay.sync();
+  }
+
+  #routedHostPorts(): number[] {
+    return this.#network.routedPorts().flatMap(({ attachment, port }) => (attachment ? [] : port));
   }
 
   async #publishKey(): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { membershipFeature } from "../membership/index.js";
-import { networkFeature } from "../network/index.js";
+import { type Network, networkFeature } from "../network/index.js";
 import { UnderlayController } from "./controller.js";
 import { underlayFindings } from "./findings.js";
 import { UnderlayFollower } from "./follower.js";
@@ -10,8 +10,13 @@ export { closedPort } from "./findings.js";
 export { INVITATION, REQUEST } from "./messages.js";
 export { withListeners } from "./state.js";
 
+interface Needs {
+  readonly membership: Feature;
+  readonly network: Network;
+}
+
 /** Connects the machines that NAT separates. `agent/underlay` applies the result, also without a store. */
-export const underlayFeature: FeatureDefinition = {
+export const underlayFeature: FeatureDefinition<Feature, Needs> = {
   name: "underlay",
   needs: { membership: membershipFeature, network: networkFeature },
   capabilityUsers: {
@@ -23,7 +28,7 @@ export const underlayFeature: FeatureDefinition = {
   open: openUnderlay,
 };
 
-async function openUnderlay(context: FeatureContext): Promise<Feature> {
+async function openUnderlay(context: FeatureContext, { network }: Needs): Promise<Feature> {
   const { underlay, view, config } = context;
   let follower: UnderlayFollower | undefined;
   return {
@@ -35,7 +40,7 @@ async function openUnderlay(context: FeatureContext): Promise<Feature> {
     start({ router, engine }) {
       underlayRoutes(router, context);
       engine?.addController("underlay", new UnderlayController(context));
-      follower = underlay && new UnderlayFollower(context, underlay);
+      follower = underlay && new UnderlayFollower(context, underlay, network);
     },
     close: async () => await follower?.[Symbol.asyncDispose](),
   };

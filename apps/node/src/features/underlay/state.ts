@@ -37,13 +37,20 @@ export function underlayStateOf(view: View, machineId: string): UnderlayState | 
   return own && planUnderlay(own, others, networkSettings(view)?.range);
 }
 
-/** Adds the facts that only a machine's own configuration has. */
-export function withListeners(state: UnderlayState, config: Config): UnderlayState {
-  const options = ["listen-api", "listen-client", "listen-peer"] as const;
-  const ports = options.map((option) => parseAddress(config[option]).port).filter(Boolean);
+/** Adds the facts that only a machine's own configuration has. `routed` are the host's ports that routes lead to. */
+export function withListeners(
+  state: UnderlayState,
+  config: Config,
+  routed: readonly number[] = [],
+): UnderlayState {
+  const portsOf = (...options: `listen-${"api" | "client" | "peer"}`[]): number[] =>
+    options.map((option) => parseAddress(config[option]).port).filter(Boolean);
+  const ports = portsOf("listen-api", "listen-client", "listen-peer");
+  const ofStore = state.role === "manager" ? portsOf("listen-client") : [];
+  const openPorts = [...portsOf("listen-api"), ...ofStore, ...routed];
   // Behind a cloud's NAT, the machine's address is on none of its links, and it listens on all.
   const isTranslated = parseAddress(config["listen-api"]).host === "0.0.0.0";
-  return { ...state, ports, claimsAddress: state.claimsAddress || isTranslated };
+  return { ...state, ports, openPorts, claimsAddress: state.claimsAddress || isTranslated };
 }
 
 /** Lists the machines that have a key, in the same order on every machine. */

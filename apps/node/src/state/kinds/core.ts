@@ -52,7 +52,7 @@ const schemas = {
     /** Set through the API, not by the machine: see {@link OverrideRecord}. */
     availability: v.exactOptional(AvailabilitySchema),
     atOnce: v.exactOptional(v.number()),
-    /** Set by the view, for a machine that has joined through the underlay: the keys of an admin's labels. */
+    /** Set by the view, for a machine that has joined through the underlay: the labels that select it. */
     distant: v.exactOptional(fields({ labels: v.array(v.string()) })),
     /** `low`: garbage is collected at once. `full`: new units also avoid the machine. */
     disk: v.exactOptional(v.string()),

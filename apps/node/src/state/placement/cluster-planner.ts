@@ -13,6 +13,7 @@ import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnseenChanges, ViewChanges } from "../view/view-changes.js";
 import { clusterState, jobOf, machineOf } from "./cluster-state.js";
+import { distantTie } from "./distant-tie.js";
 import { followerTie, isFollowed, leadersOf } from "./followed.js";
 import { GlobalUnits } from "./global-units.js";
 import type { RestartGrace } from "./restart-grace.js";
@@ -188,7 +189,7 @@ export class ClusterPlanner {
       const { container, pod, flotilla } = modelOf(name, this.#view, this.#models) ?? {};
       return (container ?? pod) !== undefined || flotilla?.sticky === false;
     });
-    return tie ?? this.#brake?.tieOf(name);
+    return tie ?? this.#brake?.tieOf(name) ?? distantTie(name, this.#view, this.#models);
   }
 
   /** Notes what a job depends on, and applies the restart grace to it. */

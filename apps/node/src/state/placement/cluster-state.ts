@@ -56,7 +56,7 @@ export function machineOf(record: MachineRecord): Machine {
   const { id, schedulable, capacity, availability: asked = "active" } = record;
   const availability = schedulable ? asked : "leaving";
   const avoided = record.disk === "full" && { avoided: true };
-  // A distant machine gets only the units that ask for it. Its own labels do not count for that.
+  // A distant machine gets only the units that ask for it.
   const reserved = record.distant && {
     reservedFor: [NAME_FACT, MACHINE_FACT, INGRESS_FACT, ...record.distant.labels],
   };

@@ -10,8 +10,10 @@ export function effectiveMachine(
   if (member?.distant === undefined) return record;
 
   // A distant machine is not trusted with the fields that attract units, requests or connections.
+  // If it is exposed, that includes its own labels.
   const { name, ip, api } = member;
-  const labels = Object.keys(override?.metadata ?? {}).filter((key) => key in record.metadata);
+  const trusted = member.distant.exposed ? override?.metadata : record.metadata;
+  const labels = Object.keys(trusted ?? {}).filter((key) => Object.hasOwn(record.metadata, key));
   return { ...record, name, ip, api, worker: true, distant: { labels } };
 }
 

@@ -1,5 +1,6 @@
 // A machine asks a manager to connect back to it. Meanwhile, both send datagrams to the other's tunnel
 // port: the manager its API's URL, and the machine `heard` once that has arrived.
+
 import { isIPv4 } from "node:net";
 import { TUNNEL_PORTS } from "@flotilla/network/internal";
 import * as v from "valibot";
@@ -7,6 +8,7 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { containerPathBetween } from "../../../state/membership/distant.js";
 import type { MemberRecord } from "../../../state/membership/member-table.js";
 import type { FeatureContext } from "../../feature.js";
 import { accepts, listenUdp, PROBE_MS, sendRepeatedly } from "./probes.js";
@@ -52,7 +54,9 @@ export function portCheckRoute(router: Router, { view, machineId, config }: Feat
       const isManager = other.role === "manager";
       const theirs = [other.api, ...(isManager ? [other.clientUrl, other.peerUrl] : [])];
       const ours = [own.clientUrl, ...(isManager ? [own.peerUrl] : [])];
-      const hasTunnel = udpPort !== undefined && config.network && isIPv4(other.ip);
+      // On a direct path through the underlay, containers need no tunnel of their own.
+      const isDirect = containerPathBetween(view, machineId, caller.machineId ?? "") === "direct";
+      const hasTunnel = udpPort !== undefined && config.network && isIPv4(other.ip) && !isDirect;
       const [reached, open, gotDatagram] = await Promise.all([
         Promise.all(theirs.map(accepts)),
         // A manager that has just joined does not run its store yet.

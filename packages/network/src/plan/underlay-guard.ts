@@ -1,0 +1,42 @@
+// An exposed machine is the one that is most likely to be broken into, so the others limit what it reaches.
+import { TUNNEL_PORTS, UNDERLAY_LINK } from "../names.js";
+import type { UnderlayPeer, UnderlayState } from "./underlay-topology.js";
+
+/**
+ * Returns the rules of a chain that sees packets before any NAT, so that they cover published ports too.
+ * A host without an exposed peer has none.
+ */
+export function underlayGuardRules(state: UnderlayState): string[] {
+  const { address, subnet, containerRange, openPorts, isRelay, peers } = state;
+  const exposed = new Set(peers.filter(({ role }) => role === "exposed").map(({ id }) => id));
+  if (exposed.size === 0) return [];
+
+  // A relay can send with the address of a peer that it forwards for.
+  const trusted = peers.filter(
+    ({ id, relays }) => ![id, ...relays].some((one) => exposed.has(one)),
+  );
+  const nested = peers.filter(({ relays }) => relays.length > 0);
+  const tunnels = Object.values(TUNNEL_PORTS).join(", ");
+  return [
+    `iifname != "${UNDERLAY_LINK}" accept`,
+    "ct state established,related accept",
+    ...ifAny(addressesOf(trusted), (list) => `ip saddr ${list} accept`),
+    // The containers' own table limits these, and each destination of a relay has its own guard.
+    ...(subnet && containerRange ? [`ip saddr ${containerRange} ip daddr ${subnet} accept`] : []),
+    ...ifAny(isRelay ? addressesOf(peers) : [], (list) => `ip daddr ${list} accept`),
+    `ip daddr != ${address} drop`,
+    ...ifAny(openPorts, (list) => `tcp dport ${list} accept`),
+    ...ifAny(addressesOf(nested), (list) => `ip saddr ${list} udp dport { ${tunnels} } accept`),
+    "icmp type echo-request accept",
+    "drop",
+  ];
+}
+
+/** nft has no empty sets. */
+function ifAny(elements: readonly (string | number)[], rule: (list: string) => string): string[] {
+  return elements.length === 0 ? [] : [rule(`{ ${[...new Set(elements)].join(", ")} }`)];
+}
+
+function addressesOf(peers: readonly UnderlayPeer[]): string[] {
+  return peers.map(({ address }) => address);
+}
