@@ -14,6 +14,8 @@ import type {
   NewJoinToken,
   PostClientCertificate,
   PostJoinToken,
+  PostProbe,
+  ProbeResult,
 } from "./api/membership.js";
 import type { PostUnderlayInvitation, UnderlayInvitation, UnderlayPath } from "./api/underlay.js";
 import { type CallOptions, call } from "./call.js";
@@ -74,6 +76,11 @@ export class MembershipClient {
   async revokeJoinToken(id: string, options?: CallOptions): Promise<void> {
     const input = { ...options, parameters: { id } };
     await call(this.#connection, "DELETE /flotilla/v1/join-tokens/:id", input);
+  }
+
+  /** Makes the machine that answers connect to a server that is about to join. */
+  probe(body: PostProbe, options?: CallOptions): Promise<ProbeResult> {
+    return call(this.#connection, "POST /flotilla/v1/probes", { ...options, body });
   }
 
   /** Gives a machine that cannot connect directly an address in the underlay, before it joins. */

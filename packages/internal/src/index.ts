@@ -21,6 +21,7 @@ export {
 } from "./limits.js";
 export { findOutdatedMachines, isOutdated, OLDEST_RELEASE } from "./oldest-release.js";
 export { printable } from "./printable.js";
+export { neighbourOf, tcpConnections } from "./proc-net.js";
 export { shellWord } from "./shell-word.js";
 export { abortable, sleep } from "./signals.js";
 

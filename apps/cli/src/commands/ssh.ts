@@ -54,7 +54,7 @@ async function ssh(
   const login = logins[target.id];
   // The context's tunnel and user are those of its first machine.
   const settings = login === undefined ? context.ssh : { ...login, ...given };
-  const saved = login?.address ?? target.ip;
+  const saved = login?.address ?? target.outsideAddress ?? target.ip;
   const { host } = sshHost(saved);
   const address = sshPort === undefined ? saved : `[${host}]:${sshPort}`;
   const child = spawn(

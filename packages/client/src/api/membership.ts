@@ -27,6 +27,25 @@ export interface MemberInfo {
   readonly distant?: { readonly exposed: boolean; readonly endpoint?: string };
 }
 
+/** A request to connect to a TCP port, which shows whether NAT separates the machine from a server. */
+export interface PostProbe {
+  /** An IPv4 address. */
+  readonly address: string;
+  readonly port: number;
+  /** The source, as `ADDRESS:PORT`, of a connection that the server has opened. */
+  readonly client?: string;
+}
+
+/** The result of a probe. */
+export interface ProbeResult {
+  /** The connection's source, as `ADDRESS:PORT`. It stays open for 15 s. Absent if the attempt failed. */
+  readonly source?: string;
+  /** The MAC address that answers for the address, or zeros. Absent unless it is on one of the machine's links. */
+  readonly neighbour?: string;
+  /** Whether the machine has a connection from `client`. */
+  readonly hasClient: boolean;
+}
+
 /** The authenticated sender of a request. */
 export interface CallerInfo {
   /** Such as `token "ci"` or `the unix socket`. */
@@ -116,6 +135,8 @@ export interface MembershipRoutes {
   "POST /flotilla/v1/join-tokens": { role: "admin"; takes: PostJoinToken; gives: NewJoinToken };
   /** Revokes a join token. Machines that have joined with it stay. */
   "DELETE /flotilla/v1/join-tokens/:id": { role: "admin"; gives: null };
+  /** Makes the responding machine connect to a server that is about to join. It sends no data. */
+  "POST /flotilla/v1/probes": { role: "admin"; takes: PostProbe; gives: ProbeResult };
   /** Lists the valid client certificates, by name. */
   "GET /flotilla/v1/certificates": { role: "admin"; gives: ClientCertificateInfo[] };
   /** Issues a client certificate. */

@@ -11,6 +11,7 @@ import { withFormat } from "../../output/format-option.js";
 import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { mayHaveRules, readLogins } from "../../saved-contexts/ssh-logins.js";
+import { listWithPaths } from "./list-paths.js";
 import { warnOfCredentials } from "./outdated-credentials.js";
 import { type Removal, updateContexts } from "./removed-contexts.js";
 import { forgetMachines, listUnenrolled } from "./unenrolled.js";
@@ -48,11 +49,13 @@ export function addRoles(machine: Command, context: ContextOf, environment: Envi
     .option("--all", "include removed machines", false)
     .option("--no-legend", "omit the heading")
     .action(async ({ all }: { all: boolean }, command: Command) => {
-      const { api, output, isStale } = context(command);
+      const given = context(command);
+      const { api, output, isStale } = given;
       const members = await api.membership.members();
       if (members.length === 0) return listUnenrolled({ api, output });
       const shown = members.filter(({ state }) => all || state !== "removed");
       const columns = isStale?.() ? STALE_COLUMNS : COLUMNS;
+      if (shown.some(({ distant }) => distant)) return listWithPaths(given, shown, columns);
       await output.show(shown, () => rowsText(shown, columns, Object.keys(columns), output));
     });
   for (const [verb, goal, description] of VERBS) {

@@ -12,6 +12,7 @@ import {
   refusalFindings,
   sharedDomainFindings,
 } from "./findings.js";
+import { probeRoute } from "./port-check/probe-route.js";
 import { portCheckRoute } from "./port-check/route.js";
 import { limitResolver } from "./resolver.js";
 import { SharedOomKills } from "./shared-oom-kills.js";
@@ -78,6 +79,7 @@ async function openOperations(context: FeatureContext): Promise<Feature> {
     start(parts) {
       engine = parts.engine;
       portCheckRoute(parts.router, context);
+      probeRoute(parts.router);
       supervisor = parts.units.supervisor;
       const keep = config["store-keep-revisions"];
       if (client && keep > 0) {

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import type { Client } from "@flotilla/client";
+import type { Client, UnderlayInvitation } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { decodeBundle } from "@flotilla/client/internal/context";
 import type { SshOptions } from "@flotilla/client/ssh";
@@ -29,6 +29,7 @@ import {
   type SetupOptions,
   stepsOf,
 } from "./plan.js";
+import { probeThrough } from "./probes.js";
 import {
   addEndpoints,
   clientOf,
@@ -38,7 +39,7 @@ import {
   useContext,
 } from "./saved-context.js";
 import { Server } from "./server.js";
-import { installFlotilla, installPackages, runInit, runJoin } from "./steps.js";
+import { installFlotilla, installPackages, requestUnderlay, runInit, runJoin } from "./steps.js";
 import { contextOwner, ThisComputer, throughLoopback } from "./this-computer.js";
 
 /** A token is revoked after its use. This limits one that an interrupted command leaves. */
@@ -178,16 +179,26 @@ export async function add(
 
 async function clusterOf({ environment, ssh }: Run, api: Client): Promise<ExistingCluster> {
   const logins = readLogins(environment);
-  const [{ clusterId }, all] = await Promise.all([api.cluster(), api.membership.members()]);
+  const [{ clusterId, machine }, all] = await Promise.all([
+    api.cluster(),
+    api.membership.members(),
+  ]);
   const removed = all.filter(({ state }) => state === "removed");
   const members = all
     .filter(({ state }) => state !== "removed")
     .sort((a, b) => Number(b.role === "manager") - Number(a.role === "manager"))
-    .map(({ id, ip }) => {
-      const login = logins[id];
-      return { ip, server: login && Server.ofLogin(login, ssh, note) };
+    .map((member) => {
+      const login = logins[member.id];
+      return { ...member, server: login && Server.ofLogin(login, ssh, note) };
     });
-  return { id: clusterId, members, removed: new Map(removed.map(({ id, name }) => [id, name])) };
+  const answering = members.find(({ id, distant }) => id === machine && !distant) ?? members[0];
+  const port = Number(URL.parse(answering?.api ?? "")?.port);
+  return {
+    id: clusterId,
+    members,
+    contact: { ip: answering?.ip, port, probe: probeThrough(api) },
+    removed: new Map(removed.map(({ id, name }) => [id, name])),
+  };
 }
 
 /** Prints the plans, and opens the ports if that is wanted. A dry run returns no plans. */
@@ -279,10 +290,13 @@ async function join(
   await run.output.say(
     `${server.label}: checking the host and its ports, and starting flotillad\n`,
   );
+  const place = await invite(plan, membership);
   const role = run.options.role ?? "auto";
   const { id, token } = await membership.createJoinToken({ role, ttlMs: TOKEN_TTL_MS });
-  const text = await runJoin(server, plan, token)
-    .catch((error: unknown) => {
+  const text = await runJoin(server, plan, token, place?.invitation)
+    .catch(async (error: unknown) => {
+      // The cluster refuses this if the machine has joined after all.
+      if (place) await membership.withdrawInvitation(place.id).catch(() => undefined);
       throw withWayOut(error, plan);
     })
     .finally(() => membership.revokeJoinToken(id).catch(() => undefined));
@@ -293,15 +307,31 @@ async function join(
   return await finish(run, plan, text);
 }
 
+/** Gives a server its place in the underlay, if it needs one. */
+async function invite(
+  plan: Plan,
+  membership: Client["membership"],
+): Promise<UnderlayInvitation | undefined> {
+  const { server, underlay } = plan;
+  if (underlay === undefined) return undefined;
+  const request = await requestUnderlay(server, plan);
+  const endpoint = underlay.kind === "exposed" && { endpoint: underlay.endpoint };
+  return await membership.inviteToUnderlay({ request, ...endpoint });
+}
+
 /** flotillad knows neither the servers' firewalls nor the commands of this computer. */
-function withWayOut(error: unknown, { isBlocked }: Plan): unknown {
+function withWayOut(error: unknown, { isBlocked, underlay }: Plan): unknown {
   if (!(error instanceof CliError)) return error;
   const { message, details } = error;
   if (!/cannot reach|through the tunnel/.test(details.join())) return error;
-  const hint = isBlocked
-    ? "repeat the command with --open-ports, or run the firewall commands above"
-    : `${error.hint}. To correct a machine's address, repeat its flotilla machine init or add with --public-ip ADDRESS`;
-  return new CliError(message, { details, hint });
+  const withHint = (hint: string) => new CliError(message, { details, hint });
+  const open = "repeat the command with --open-ports, or run the firewall commands above";
+  // flotillad's hint names the underlay's port.
+  if (underlay) return isBlocked ? withHint(`${error.hint}. To open it, ${open}`) : error;
+  if (isBlocked) return withHint(open);
+  return withHint(
+    `${error.hint}. To correct a machine's address, repeat its flotilla machine init or add with --public-ip ADDRESS`,
+  );
 }
 
 /** Saves the login, and returns the machine that the output of `flotillad init` or `join` names. */

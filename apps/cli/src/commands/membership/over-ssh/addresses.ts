@@ -21,6 +21,9 @@ export interface ServerNetwork {
   readonly sshPort: string;
   /** Its private IPv4 addresses, except those of its own containers and guests. */
   readonly privateAddresses: readonly string[];
+  /** Its IPv4 addresses on the internet. */
+  readonly publicAddresses: readonly string[];
+  readonly macAddresses: readonly string[];
   /** Without the default route. */
   readonly routes: readonly Route[];
   /** Empty if the server has no `ip` yet. */
@@ -29,8 +32,15 @@ export interface ServerNetwork {
   readonly uplinks: readonly string[];
 }
 
-const LOCAL_LINKS = /^(docker|br-|virbr|lx[cd]br|incusbr|podman|cni|flotilla|\*)/;
+const LOCAL_LINKS = /^(docker|br-|virbr|lx[cd]br|incusbr|podman|cni|flotilla|flt-|\*)/;
 const PRIVATE = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
+/** Carrier-grade NAT, which Tailscale uses too, loopback and link-local addresses. */
+const UNROUTED = ["100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16"];
+
+/** Tells whether an address is an IPv4 address that the internet routes. */
+export function isPublic(ip: string): boolean {
+  return isIPv4(ip) && ![...PRIVATE, ...UNROUTED].some((network) => isInNetwork(ip, network));
+}
 
 /** Tells whether an IPv4 address is in `ADDRESS/BITS` or `ADDRESS/MASK`, or equals `ADDRESS`. */
 export function isInNetwork(ip: string, network: string): boolean {
@@ -58,16 +68,24 @@ export function parseNetwork(words: (fact: string) => string[]): ServerNetwork {
     return { link, address: Buffer.from(address, "hex").reverse().join("."), bits };
   });
   const local = all.filter(({ link }) => LOCAL_LINKS.test(link));
-  const privateAddresses = [...new Set(words("addresses"))].filter(
-    (ip) => PRIVATE.some((network) => isInNetwork(ip, network)) && !local.some(covers(ip)),
-  );
+  const own = [...new Set(words("addresses"))].filter((ip) => !local.some(covers(ip)));
+  const privateAddresses = own.filter((ip) => PRIVATE.some((network) => isInNetwork(ip, network)));
   const routes = all.filter((route) => route.bits >= 8 && !local.includes(route));
   const linkAddresses = words("links").map((word): LinkAddress => {
     const [link = "", address = ""] = word.split(",");
     return { link, address };
   });
   const uplinks = all.filter(({ address }) => address === "0.0.0.0").map(({ link }) => link);
-  return { reachedAt, sshPort, privateAddresses, routes, linkAddresses, uplinks };
+  return {
+    reachedAt,
+    sshPort,
+    privateAddresses,
+    publicAddresses: own.filter(isPublic),
+    macAddresses: words("macs"),
+    routes,
+    linkAddresses,
+    uplinks,
+  };
 }
 
 /** Returns the interfaces that have an address. On a server without `ip`, the routes show them. */

@@ -8,6 +8,7 @@ import { CliError } from "../../../errors.js";
 import { type Login, mayHaveRules } from "../../../saved-contexts/ssh-logins.js";
 import type { Removal } from "../removed-contexts.js";
 import { DATA_DIRECTORY } from "./existing-machine.js";
+import { clusterOpenings, UNDERLAY } from "./firewalls/firewall.js";
 import { LIST_RULES_SCRIPT, undoCommands } from "./firewalls/index.js";
 import { quote, Server } from "./server.js";
 
@@ -31,6 +32,12 @@ export async function closePorts(
   const gone = removed.filter(({ ip }) => !remaining.some((other) => other.ip === ip));
   const peers = removed.flatMap(addressesOf).filter((ip) => !inUse.has(ip));
   if (gone.length + peers.length === 0) return;
+  const isBehindNat = ({ distant }: MemberInfo): boolean => distant?.exposed === false;
+  const wasLastBehindNat = removed.some(isBehindNat) && !remaining.some(isBehindNat);
+  const unneededOn = ({ distant }: MemberInfo) => [
+    ...peers.flatMap(clusterOpenings),
+    ...(wasLastBehindNat && !distant?.exposed ? [UNDERLAY] : []),
+  ];
   const again = `flotilla machine remove ${removed.map(({ id }) => id).join(" ")}`;
   let hasDeleted = false;
 
@@ -41,7 +48,7 @@ export async function closePorts(
     const isGone = gone.includes(machine);
     try {
       const listing = await listRules(server, login, machine.id);
-      const commands = undoCommands(listing, isGone ? undefined : peers);
+      const commands = undoCommands(listing, isGone ? undefined : unneededOn(machine));
       if (commands.length === 0) return;
       await server.run("delete firewall rules", commands.join("\n"));
       hasDeleted = true;
@@ -68,7 +75,7 @@ export async function closePorts(
     }
   }
   const unknown = remaining.filter(({ id }) => logins[id] === undefined).map(({ name }) => name);
-  if (hasDeleted && unknown.length > 0) {
+  if (hasDeleted && unknown.length > 0 && removed.some(({ distant }) => !distant)) {
     note(
       `This computer has not set up ${unknown.join(", ")}. Delete any firewall rules for ${peers.join(", ")} there yourself.`,
     );

@@ -1,11 +1,11 @@
 // Decides what the set-up does on each server, before it changes any.
 
 import { isIP } from "node:net";
-import type { JoinRole, Warning } from "@flotilla/client";
+import type { JoinRole, MemberInfo, Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { chooseSource, type Source, type SourceOptions } from "../../../distribution/source.js";
 import { CliError } from "../../../errors.js";
-import { addressNear, reachedAddress, sharedNetworks } from "./addresses.js";
+import { addressNear, isPublic, reachedAddress, sharedNetworks } from "./addresses.js";
 import {
   checkMembership,
   DATA_DIRECTORY,
@@ -13,9 +13,10 @@ import {
   type Selection,
   type TargetCluster,
 } from "./existing-machine.js";
-import { clusterOpenings, WEB } from "./firewalls/firewall.js";
+import { clusterOpenings, type Opening, UNDERLAY, WEB } from "./firewalls/firewall.js";
 import { changesToOpen, type FirewallChange } from "./firewalls/index.js";
 import { inspect, type ServerFacts } from "./inspect.js";
+import { type Contact, choosePaths, type Underlay, underlayStep } from "./paths.js";
 import type { Server } from "./server.js";
 import { canConnect, type Enrolment } from "./steps.js";
 
@@ -30,14 +31,15 @@ export interface SetupOptions extends SourceOptions {
 }
 
 /** A machine of the cluster. `server` is absent if this computer has not set it up. */
-export interface Member {
-  readonly ip: string;
+export interface Member extends Pick<MemberInfo, "id" | "name" | "ip" | "distant"> {
   readonly server: Server | undefined;
 }
 
 /** The cluster that `machine add` adds to. The first of its `members` is a manager. */
 export interface ExistingCluster extends TargetCluster {
   readonly members: readonly Member[];
+  /** The machine that answers this computer's requests. */
+  readonly contact: Contact;
 }
 
 /** The changes that a server's firewalls need. */
@@ -52,6 +54,8 @@ export interface Plan extends Enrolment, FirewallPlan {
   /** Absent if Flotilla is installed. */
   readonly source: Source | undefined;
   readonly address: Address;
+  /** Absent if the server and the cluster reach each other directly. */
+  readonly underlay: Underlay | undefined;
   readonly servesIngress: boolean;
   /** A firewall keeps some of the machines apart. */
   readonly isBlocked?: boolean;
@@ -118,13 +122,28 @@ export async function makePlans(
     (given ?? setting("listen-api")) === undefined
       ? await chooseAddresses(inspected, members[0]?.ip)
       : inspected.map(() => ({ ip: given, reason: "as given" }));
-  const all = [...members, ...addresses].flatMap(({ ip }) => ip ?? []);
-  const needs = (own: string | undefined, peers: readonly string[]) =>
-    [...new Set(peers)].filter((ip) => ip !== own).flatMap(clusterOpenings);
+  const candidates = inspected.map((each, i) => ({ ...each, ip: addresses[i]!.ip }));
+  const underlays = await choosePaths(candidates, cluster, {
+    given,
+    isFixed: setting("listen-api") !== undefined,
+    role: options.role,
+  });
+
+  const direct = members.filter(({ distant }) => distant === undefined);
+  const added = addresses.flatMap(({ ip }, i) => (underlays[i] ? [] : (ip ?? [])));
+  const isDialled = underlays.some((each) => each?.kind === "behind-nat" && !each.relay);
+  const hasNatWorker = members.some(({ distant }) => distant?.exposed === false);
+  const needs = (own: string | undefined, peers: readonly string[]): Opening[] => [
+    ...[...new Set(peers)].filter((ip) => ip !== own).flatMap(clusterOpenings),
+    ...(isDialled || (hasNatWorker && isPublic(own ?? "")) ? [UNDERLAY] : []),
+  ];
   const plans = inspected.map(({ server, facts }, i): Plan => {
     const address = addresses[i]!;
     const { ip } = address;
-    const isChosen = ip !== undefined && given === undefined && facts.ip === undefined;
+    const underlay = underlays[i];
+    // The underlay assigns the address.
+    const own = underlay ? settings.filter((each) => !each.startsWith("public-ip=")) : settings;
+    const isChosen = !underlay && ip !== undefined && given === undefined && facts.ip === undefined;
     const { dataDirectory } = facts;
     const servesIngress = usesWebPorts([...facts.ingressSettings, ...settings]);
     const isFound = dataDirectory !== (selection.dataDirectory ?? DATA_DIRECTORY);
@@ -132,26 +151,31 @@ export async function makePlans(
       ...(isChosen ? [`public-ip=${ip}`] : []),
       ...(isFound ? [`data-dir=${dataDirectory}`] : []),
     ];
-    const wanted = [...needs(ip, all), ...(servesIngress ? [WEB] : [])];
+    const endpoint = underlay?.kind === "exposed" ? underlay.endpoint : undefined;
+    const wanted = [
+      ...(underlay ? [] : needs(ip, [...direct.map((member) => member.ip), ...added])),
+      ...(underlay?.kind === "exposed" ? [UNDERLAY] : []),
+      ...(servesIngress ? [WEB] : []),
+    ];
     return {
       server,
       facts,
       address,
+      underlay,
       dataDirectory,
       servesIngress,
-      flags: [...settings, ...detected].map((each) => `--${each}`),
-      moves: facts.ip !== undefined && given !== undefined && given !== facts.ip,
+      flags: [...own, ...detected].map((each) => `--${each}`),
+      moves: !underlay && facts.ip !== undefined && given !== undefined && given !== facts.ip,
       source: facts.installed ? undefined : chooseSource(facts.architecture, options),
-      changes: changesToOpen(facts.firewalls, ip, wanted),
+      changes: changesToOpen(facts.firewalls, endpoint ?? ip, wanted),
     };
   });
 
   const others: FirewallPlan[] = [];
-  const added = addresses.flatMap(({ ip }) => ip ?? []);
   // Each member costs a login, so they are inspected only if a firewall is likely.
   const mayHaveFirewall =
-    options.openPorts || inspected.some(({ facts }) => facts.firewalls.length > 0);
-  for (const { ip, server } of mayHaveFirewall ? members : []) {
+    options.openPorts || isDialled || inspected.some(({ facts }) => facts.firewalls.length > 0);
+  for (const { ip, server } of mayHaveFirewall ? direct : []) {
     if (server === undefined || inspected.some(({ facts }) => facts.ip === ip)) continue;
     // A member that is down stops no set-up. The port check names the others.
     const facts = await inspect(server, DATA_DIRECTORY).catch(() => undefined);
@@ -224,13 +248,15 @@ async function workingNetwork(inspected: readonly Inspected[]): Promise<string[]
 
 /** Returns a plan's steps, as they are shown. */
 export function stepsOf(plan: Plan, goal: string, opensPorts: boolean): string[] {
-  const { facts, source, address, moves, changes } = plan;
+  const { facts, source, address, underlay, moves, changes } = plan;
+  const addressStep = address.ip && `use the address ${address.ip}, ${address.reason}`;
+  const pathStep = underlay ? underlayStep(underlay) : addressStep;
   return [
     ...(opensPorts ? changes.map(({ command }) => `run ${command}`) : []),
     ...(facts.packages.length > 0 ? [`install the packages ${facts.packages.join(" ")}`] : []),
     source ? `install ${source.description}` : `keep Flotilla ${facts.installed}`,
     ...(moves ? [`stop flotillad and its units, to give up the address ${facts.ip}`] : []),
-    ...(address.ip === undefined ? [] : [`use the address ${address.ip}, ${address.reason}`]),
+    ...(pathStep ? [pathStep] : []),
     facts.ca === undefined
       ? goal
       : `keep its data in ${facts.dataDirectory}, and complete its set-up`,

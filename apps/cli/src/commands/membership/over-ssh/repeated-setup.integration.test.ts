@@ -48,7 +48,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
   write("/bin/ufw", "#!/bin/sh");
   write("/bin/firewall-cmd", "#!/bin/sh\necho not running; exit 252");
   const run = vi.spyOn(Server.prototype, "run").mockImplementation(async (task, script) => {
-    if (task.startsWith("install")) return "";
+    if (task.startsWith("install") || task === "test a connection") return "";
     const moved = script.replaceAll(
       /\/(run|etc\/systemd|var\/lib|srv)\/|\/proc\/self\/uid_map/g,
       `${root}$&`,
@@ -68,6 +68,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
     doctor: async () => ({ findings: [] }),
     membership: {
       members: async () => (cluster === "ours" ? [member] : []),
+      probe: async () => ({ hasClient: true }),
       joinTokens: async () => [],
       createJoinToken: async () => ({ id: "1", token: "token" }),
       revokeJoinToken: async () => {},

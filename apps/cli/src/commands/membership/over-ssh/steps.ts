@@ -59,9 +59,24 @@ export function runInit(
   return server.run("create the cluster", `${enrolScript("init", enrolment)}\n${issue ?? ""}`);
 }
 
-/** Runs `flotillad join`, and returns its output. */
-export function runJoin(server: Server, enrolment: Enrolment, token: string): Promise<string> {
-  return server.run("join the cluster", enrolScript("join -", enrolment), [Buffer.from(token)]);
+/** Runs `flotillad underlay-request`, and returns the request. */
+export async function requestUnderlay(
+  server: Server,
+  { dataDirectory }: Enrolment,
+): Promise<string> {
+  const script = `${LOCK}\nflotillad underlay-request --data-dir=${quote(dataDirectory)} 9>&-`;
+  return (await server.run("prepare WireGuard", script)).trim();
+}
+
+/** Runs `flotillad join`, and returns its output. With `invitation`, it joins through the underlay. */
+export function runJoin(
+  server: Server,
+  enrolment: Enrolment,
+  token: string,
+  invitation: string | undefined,
+): Promise<string> {
+  const command = invitation ? `join - --underlay=${quote(invitation)}` : "join -";
+  return server.run("join the cluster", enrolScript(command, enrolment), [Buffer.from(token)]);
 }
 
 /** Tells whether a server can connect to a TCP port. */

@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, type Socket as TcpSocket } from "node:net";
 import { hostOf } from "../../../pki/protocol.js";
 
 /** Covers one retransmission of a lost SYN. */
@@ -8,18 +8,24 @@ export const PROBE_MS = 2_500;
 const RESEND_MS = 50;
 
 /** Tells whether the host and port of a URL accept a TCP connection. */
-export function accepts(url: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: hostOf(url), port: portOf(url) });
-    const finish = (isOpen: boolean): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      resolve(isOpen);
-    };
-    // After a stall of this process, the timer fires before a finished connection is noticed.
-    const timer = setTimeout(() => setImmediate(finish, false), PROBE_MS);
-    socket.on("connect", () => finish(true)).on("error", () => finish(false));
-  });
+export async function accepts(url: string): Promise<boolean> {
+  const socket = await tryConnect(hostOf(url), portOf(url));
+  socket?.destroy();
+  return socket !== undefined;
+}
+
+/** Returns a TCP connection, or undefined if the port does not accept one in time. */
+export function tryConnect(host: string, port: number): Promise<TcpSocket | undefined> {
+  const { promise, resolve } = Promise.withResolvers<TcpSocket | undefined>();
+  const socket = connect({ host, port });
+  const giveUp = (): void => {
+    if (socket.connecting) socket.destroy();
+  };
+  // After a stall of this process, the timer fires before a finished connection is noticed.
+  const timer = setTimeout(() => setImmediate(giveUp), PROBE_MS);
+  socket.on("connect", () => resolve(socket)).on("close", () => resolve(undefined));
+  socket.on("error", () => undefined);
+  return promise.finally(() => clearTimeout(timer));
 }
 
 /** Returns the port of an HTTPS URL. */

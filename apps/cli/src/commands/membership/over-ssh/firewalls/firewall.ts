@@ -12,6 +12,9 @@ export interface Opening {
 /** The ports of ingress. */
 export const WEB: Opening = { protocol: "tcp", ports: [80, 443] };
 
+/** The port to which machines behind NAT connect. Their addresses change, so it is open to everyone. */
+export const UNDERLAY: Opening = { protocol: "udp", ports: [51874] };
+
 /** The ports of the store, the API and the two tunnels. Any machine may become a manager. */
 export function clusterOpenings(from: string): Opening[] {
   return [
@@ -21,16 +24,18 @@ export function clusterOpenings(from: string): Opening[] {
 }
 
 /**
- * Tells whether a rule with the set-up's mark is to be deleted. With `peers`, only the rules for these
- * addresses are. An administrator may have given the same mark to a rule for other ports.
+ * Tells whether a rule with the set-up's mark is to be deleted. With `unneeded`, only the rules for
+ * these ports are. An administrator may have given the same mark to a rule for other ports.
  */
 export function isToUndo(
   { protocol, ports, from }: Opening,
-  peers: readonly string[] | undefined,
+  unneeded: readonly Opening[] = from === undefined ? [WEB, UNDERLAY] : clusterOpenings(from),
 ): boolean {
-  if (peers !== undefined && !peers.includes(from ?? "")) return false;
-  return (from === undefined ? [WEB] : clusterOpenings(from)).some(
-    (needed) => needed.protocol === protocol && ports.every((port) => needed.ports.includes(port)),
+  return unneeded.some(
+    (each) =>
+      each.from === from &&
+      each.protocol === protocol &&
+      ports.every((port) => each.ports.includes(port)),
   );
 }
 
@@ -58,8 +63,8 @@ export interface FirewallProgram {
   /** A script that lists the rules. It prints nothing on a server without the program. */
   readonly listScript: string;
   /**
-   * Returns the commands that delete the set-up's rules, or only those for `peers`. `listing` has the
+   * Returns the commands that delete the set-up's rules, or only those for `unneeded`. `listing` has the
    * output of `listScript`, among that of the other programs.
    */
-  undoCommands(listing: string, peers?: readonly string[]): string[];
+  undoCommands(listing: string, unneeded?: readonly Opening[]): string[];
 }

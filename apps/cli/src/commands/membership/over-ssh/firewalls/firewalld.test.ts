@@ -142,7 +142,7 @@ it("deletes only the set-up's own rules", () => {
   const remove = `--zone=public --remove-rich-rule='rule priority="30153"`;
   const rule = `${remove} family="ipv4" source address="10.0.0.5" port port="2379" protocol="tcp" accept'`;
   const forPeer = [`firewall-cmd ${rule}`, `firewall-cmd --permanent ${rule}`];
-  expect(undoCommands(ANSWERS, ["10.0.0.5"])).toEqual(forPeer);
+  expect(undoCommands(ANSWERS, clusterOpenings("10.0.0.5"))).toEqual(forPeer);
 
   const others = undoCommands(ANSWERS).filter((command) => !forPeer.includes(command));
   expect(others.sort()).toEqual([

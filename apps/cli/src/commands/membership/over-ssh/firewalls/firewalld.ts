@@ -179,13 +179,13 @@ function coversPort(
   return isInRange && (protocol === undefined || protocol === traffic.protocol);
 }
 
-function undoCommands(listing: string, peers?: readonly string[]): string[] {
+function undoCommands(listing: string, unneeded?: readonly Opening[]): string[] {
   const scopes: Scope[] = [RUNNING, PERMANENT];
   return scopes.flatMap((scope) =>
     zonesIn(listing, scope).flatMap((zone) =>
       zone.richRules
         .flatMap(trafficOfOwnRule)
-        .filter(({ port, ...rest }) => isToUndo({ ...rest, ports: [port] }, peers))
+        .filter(({ port, ...rest }) => isToUndo({ ...rest, ports: [port] }, unneeded))
         .map((traffic) => command(scope, zone, "remove", traffic)),
     ),
   );

@@ -1,5 +1,11 @@
 // Treats all the firewalls of a server as one.
-import type { Firewall, FirewallProgram, Inspection, Opening } from "./firewall.js";
+import {
+  type Firewall,
+  type FirewallProgram,
+  type Inspection,
+  type Opening,
+  UNDERLAY,
+} from "./firewall.js";
 import { FIREWALLD } from "./firewalld.js";
 import { UFW } from "./ufw.js";
 
@@ -32,7 +38,7 @@ export function changesToOpen(
 ): FirewallChange[] {
   return firewalls.flatMap((firewall) =>
     wanted.flatMap((opening) => {
-      const isForPeer = opening.from !== undefined;
+      const isForPeer = opening.from !== undefined || opening === UNDERLAY;
       const commands = firewall.commandsToOpen(opening, ip);
       return commands.map((command) => ({ firewall: firewall.name, command, isForPeer }));
     }),
@@ -42,7 +48,7 @@ export function changesToOpen(
 /** A script that lists the rules of each firewall, for {@link undoCommands}. */
 export const LIST_RULES_SCRIPT: string = PROGRAMS.map(({ listScript }) => listScript).join("\n");
 
-/** Returns the commands that delete the set-up's rules, or only those for `peers`. */
-export function undoCommands(listing: string, peers?: readonly string[]): string[] {
-  return PROGRAMS.flatMap((program) => program.undoCommands(listing, peers));
+/** Returns the commands that delete the set-up's rules, or only those for `unneeded`. */
+export function undoCommands(listing: string, unneeded?: readonly Opening[]): string[] {
+  return PROGRAMS.flatMap((program) => program.undoCommands(listing, unneeded));
 }

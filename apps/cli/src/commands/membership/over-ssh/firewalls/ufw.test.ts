@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { parseNetwork } from "../addresses.js";
-import { clusterOpenings, WEB } from "./firewall.js";
+import { clusterOpenings, UNDERLAY, WEB } from "./firewall.js";
 import { changesToOpen, readFirewalls, undoCommands } from "./index.js";
 
 /** A server with a public, a private and a VPN interface. */
@@ -69,16 +69,21 @@ it("deletes only the set-up's own rules", () => {
   const added = `Added user rules (see 'ufw status' for running firewall):
 ufw allow 22/tcp comment 'flotilla'
 ufw allow 443/tcp comment 'flotilla'
+ufw allow 51874/udp comment 'flotilla'
+ufw allow 51820/udp comment 'flotilla'
 ufw allow from 10.0.0.2 to any port 2379,49153 proto tcp comment 'flotilla'
 ufw allow from 10.0.0.2 to any port 5432 proto tcp comment 'flotilla'
 ufw allow from 10.0.0.2 to any port 2380 proto tcp
 ufw allow from 10.0.0.22 to any port 8473,51873 proto udp comment 'flotilla'
 `;
+  const underlay = "ufw delete allow proto udp to any port 51874";
   const forPeer = "ufw delete allow proto tcp from 10.0.0.2 to any port 2379,49153";
-  expect(undoCommands(added, ["10.0.0.2"])).toEqual([forPeer]);
+  expect(undoCommands(added, clusterOpenings("10.0.0.2"))).toEqual([forPeer]);
+  expect(undoCommands(added, [UNDERLAY])).toEqual([underlay]);
   expect(undoCommands(added)).toEqual([
     forPeer,
     "ufw delete allow proto udp from 10.0.0.22 to any port 8473,51873",
     "ufw delete allow proto tcp to any port 443",
+    underlay,
   ]);
 });

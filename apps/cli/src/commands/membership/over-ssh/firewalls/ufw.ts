@@ -53,10 +53,10 @@ function loginWarning(rules: readonly string[], sshPort: string): string | undef
   );
 }
 
-function undoCommands(added: string, peers?: readonly string[]): string[] {
+function undoCommands(added: string, unneeded?: readonly Opening[]): string[] {
   const patterns = [
     /^ufw allow from (?<from>[\d.]+) to any port (?<ports>[\d,]+) proto (?<protocol>tcp|udp) comment 'flotilla'$/gm,
-    /^ufw allow (?<ports>[\d,]+)\/(?<protocol>tcp) comment 'flotilla'$/gm,
+    /^ufw allow (?<ports>[\d,]+)\/(?<protocol>tcp|udp) comment 'flotilla'$/gm,
   ];
   return patterns
     .flatMap((pattern) => [...added.matchAll(pattern)])
@@ -67,7 +67,7 @@ function undoCommands(added: string, peers?: readonly string[]): string[] {
         ports: ports.split(",").map(Number),
         from,
       };
-      return isToUndo(opening, peers) ? `ufw delete ${ruleText(opening)}` : [];
+      return isToUndo(opening, unneeded) ? `ufw delete ${ruleText(opening)}` : [];
     });
 }
 

@@ -30,6 +30,7 @@ echo "web=$(! listens 0050 || echo 80) $(! listens 01BB || echo 443)"
 echo "ssh=$1"
 echo "routes=$(sed -n '2,$s/^\([^	]*\)	\([^	]*\)\(	[^	]*\)\{5\}	\([^	]*\).*/\1,\2,\4/p' /proc/net/route | tr '\n' ' ')"
 echo "addresses=$(grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*|-- //p' | tr '\n' ' ')"
+echo "macs=$(cat /sys/class/net/*/address 2>/dev/null | tr '\n' ' ')"
 echo "links=$(ip -o -4 address 2>/dev/null | sed 's/^[0-9]*: *\([^ ]*\) *inet \([0-9.]*\).*/\1,\2/' | tr '\n' ' ')"
 
 # Prints ufw's rules as iptables has them, which spells out the ports of application profiles.
