@@ -90,8 +90,9 @@ export class TestNetwork implements AsyncDisposable {
   /** Creates a host's namespaces and connects them to the bridge. Returns their holder's ID. */
   async #plugIn(name: string, number: number): Promise<number> {
     const pid = await this.#hold();
-    // A fixed MAC address keeps the other hosts' ARP caches valid after a reset.
-    const mac = `02:77:00:00:00:${number.toString(16).padStart(2, "0")}`;
+    // A fixed MAC address keeps the other hosts' ARP caches valid after a reset. It differs between networks.
+    const bytes = [2, 0x77, this.#bridge >> 16, this.#bridge >> 8, this.#bridge, number];
+    const mac = Buffer.from(bytes).toString("hex").match(/../g)!.join(":");
     await ip(
       this.#bridge,
       `link add port${number} type veth peer name eth0 address ${mac} netns ${pid}`,

@@ -25,8 +25,11 @@ export interface Line {
 /** A typical line to a distant data centre. */
 export const DISTANT: Line = { roundTripMs: 40, mtu: 1_400 };
 
-/** Runs shell commands in the network namespace of a host, a router or the internet. */
-export function shellIn({ enter }: Pick<TestHost, "enter">, script: string): string {
+/** The network namespace of a host, a router or the internet. */
+type Place = Pick<TestHost, "enter">;
+
+/** Runs shell commands in a network namespace. */
+export function shellIn({ enter }: Place, script: string): string {
   return execFileSync(enter[0], [...enter.slice(1), "sh", "-ec", script], { encoding: "utf8" });
 }
 
@@ -45,7 +48,6 @@ export class Internet implements AsyncDisposable {
   /** Its hosts have public addresses. Its bridge's namespace routes between them and the homes. */
   readonly network: TestNetwork;
   readonly #homes: Home[] = [];
-  #addresses = 0;
 
   private constructor(network: TestNetwork) {
     this.network = network;
@@ -61,8 +63,7 @@ export class Internet implements AsyncDisposable {
   /** Adds a home. All homes use 192.168.1.0/24, unless `subnet` has three other bytes. */
   async addHome(line: Line = {}, subnet = "192.168.1"): Promise<Home> {
     const lan = await TestNetwork.create({ subnet });
-    const nextAddress = () => `${HOMES}.${++this.#addresses}`;
-    const home = new Home(lan, this.network, `line${this.#homes.length}`, nextAddress);
+    const home = new Home(lan, this.network, `line${this.#homes.length}`);
     this.#homes.push(home);
     await home.connect(line);
     return home;
@@ -76,24 +77,23 @@ export class Internet implements AsyncDisposable {
 
 /** A LAN behind a router that masquerades. */
 export class Home implements AsyncDisposable {
+  static #addresses = 0;
   /** Its bridge's namespace is the router, whose outer interface is `wan`. */
   readonly lan: TestNetwork;
   /** The router's present address on the internet. */
   publicIp = "";
-  readonly #internet: TestNetwork;
+  readonly #internet: Place;
   /** The line's interface at the provider. */
   readonly #port: string;
-  readonly #nextAddress: () => string;
   #delay: ChildProcess | undefined;
 
-  constructor(lan: TestNetwork, internet: TestNetwork, port: string, nextAddress: () => string) {
+  constructor(lan: TestNetwork, internet: Place, port: string) {
     this.lan = lan;
     this.#internet = internet;
     this.#port = port;
-    this.#nextAddress = nextAddress;
   }
 
-  /** Lays the line. {@link Internet.addHome} calls this. */
+  /** Lays the line to the provider. */
   async connect({ roundTripMs = 0, mtu = 1_500 }: Line): Promise<void> {
     const port = this.#port;
     if (roundTripMs > 0) await this.#startDelay(roundTripMs / 2);
@@ -116,7 +116,7 @@ export class Home implements AsyncDisposable {
   /** Gives the router a new public address, and returns it. The router forgets all connections. */
   changeAddress(): string {
     const previous = this.publicIp;
-    this.publicIp = this.#nextAddress();
+    this.publicIp = `${HOMES}.${++Home.#addresses}`;
     if (previous) shellIn(this.#internet, `ip route delete ${previous}`);
     shellIn(this.#internet, `ip route add ${this.publicIp} dev ${this.#port}`);
     shellIn(
@@ -127,6 +127,16 @@ export class Home implements AsyncDisposable {
       conntrack --flush 2>/dev/null`,
     );
     return this.publicIp;
+  }
+
+  /** Makes the router forward one of its TCP ports to a host's sshd. */
+  forwardSsh(port: number, ip: string): void {
+    const rule = `iifname wan tcp dport ${port} dnat to ${ip}:22`;
+    shellIn(
+      this.lan,
+      `nft 'add chain ip router ssh${port} { type nat hook prerouting priority -100; ${rule}; }'
+      nft insert rule ip router forward ct status dnat accept`,
+    );
   }
 
   /** Cuts the line: packets are lost in both directions, not refused. */
@@ -141,8 +151,13 @@ export class Home implements AsyncDisposable {
     shellIn(this.#internet, `nft delete table ip cut_${this.#port}`);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Stops the process that delays the line's packets. */
+  disconnect(): void {
     this.#delay?.stdin?.end();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.disconnect();
     await this.lan[Symbol.asyncDispose]();
   }
 

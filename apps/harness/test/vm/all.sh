@@ -14,8 +14,8 @@ run_in_turn() {
   done
 }
 
-# The last two share a Debian installation, which only one of them may create.
-run_in_turn shares debian debian-server debian-migrate &
+# The last three share a Debian installation, which only one of them may create.
+run_in_turn shares debian-migrate debian debian-server debian-nat &
 run_in_turn libraries debian-11 os-image arm64 &
 wait
 cat "$summary"
