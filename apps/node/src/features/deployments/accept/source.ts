@@ -13,6 +13,7 @@ import {
   sourceInfoOf,
 } from "../../projects/index.js";
 import { FORCED } from "../plan/compare-service.js";
+import type { Target } from "../plan/plan-up.js";
 import type { UnattendedUp } from "../plan/request.js";
 import type { Admitted } from "./handlers/handler.js";
 
@@ -97,7 +98,8 @@ function changesDefinition({ action, changed, inPlace }: ServicePlan): boolean {
 }
 
 /** Tells whether a request leaves every deployed definition as it is, as that of a `compose run` does. */
-export function onlyAdds({ partial, services, remove = [], retire = [] }: UnattendedUp): boolean {
+export function onlyAdds(request: Target): boolean {
+  const { partial, services, remove = [], retire = [] } = request;
   const recreatesNone = services.every(({ recreate }) => recreate === "never");
   return partial === true && recreatesNone && remove.length + retire.length === 0;
 }
