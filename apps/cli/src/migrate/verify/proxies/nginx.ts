@@ -52,8 +52,10 @@ async function load(proxy: RunningProxy, path: string, base: string): Promise<Di
       open.pop();
     } else if (name === "include") {
       const pattern = posix.isAbsolute(argument) ? argument : posix.join(base, argument);
-      for (const file of await proxy.expand(pattern))
-        current.push(...(await load(proxy, file, base)));
+      for (const file of await proxy.expand(pattern)) {
+        // A blocklist can have more lines than a call takes arguments.
+        for (const included of await load(proxy, file, base)) current.push(included);
+      }
     } else {
       current.push(directive);
       if (token === "{") open.push(directive.block);

@@ -69,8 +69,9 @@ it.runIf(existsSync(NGINX))("finds nginx's names and locations in included files
   const expected = ["a.test/", "b.test/", "d.test/", "e.test/app/", "media.invalid/"];
   expect(await find()).toEqual(expected);
 
-  // nginx would refuse this at its next start, but runs until then.
+  // nginx would refuse the first file at its next start, but runs until then.
   writeFileSync(join(folder, "enabled/loop.conf"), "include enabled/loop.conf; }} '");
+  writeFileSync(join(folder, "enabled/blocklist.conf"), "deny 192.0.2.1;".repeat(200_000));
   expect(await find()).toContain("a.test/");
 });
 

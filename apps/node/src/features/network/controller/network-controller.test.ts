@@ -77,3 +77,26 @@ it("keeps the names of a folder's container at one address, also between its run
   expect(lookUp("shop", single)).toBeUndefined();
   expect(lookUp("shop", single, second)).toEqual(lasting);
 });
+
+it("tells the name servers the names of Compose's stopped containers", async () => {
+  const state = await startImageState("m1");
+  const { store, keys, view, put } = state;
+  const { revision: leadership } = await store.put(keys.engine, "m1");
+  await put("networkPeer", "m1", PEER);
+  const content =
+    "[Container]\nImage=app\nNetwork=proxy:alias=web\n[X-Compose]\nProject=shop\nService=web\n";
+  for (const unit of ["shop-web@1.service", "shop-web@2.service"])
+    await put("unit", unit, { content, hash: unitHash(content) });
+  await put("keptIdentity", "shop-web@1.service", { name: "Shop_web_1", addresses: {} });
+  const planner = { slowMachines: () => [] };
+  const controller = new NetworkController({ ...state, planner, log: pino({ level: "silent" }) });
+  await controller.run(leadership);
+
+  const networks = [{ name: "proxy", aliases: ["web"], internal: false }];
+  const local = [{ ...ATTACHMENT, unit: "shop-web@2.service", machine: "m1", networks }];
+  const names = new Names(nameTable({ view, machineId: "m1", local, dnsOf: () => ({}) }));
+  const asked = ["shop-web-1", "shop_web_1", "shop-web-2", "shop-web-3", "web"];
+  const client = names.client(ATTACHMENT.address);
+  const stopped = asked.filter((name) => names.isStopped(client, name, []));
+  expect(stopped).toEqual(["shop-web-1", "shop_web_1"]);
+});
