@@ -1,4 +1,4 @@
-// Real proxies read the same files, so a site that is found must also answer.
+// The real nginx and Caddy read the same files, so a site that is found must also answer.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, symlinkSync, writeFileSync } from "node:fs";
@@ -6,14 +6,14 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
-import { newestPath } from "../../../../../../scripts/tested-programs.mjs";
 import { folderWith } from "../../../../test/folder.js";
 import { recordHostProxies } from "../answers.js";
 import { ask } from "../probe.js";
 import { familyOf, listProcesses } from "../processes.js";
 import { parseSiteUrl, recordUrls } from "../urls.js";
+import { configuredSites } from "./index.js";
 
-const [NGINX, CADDY, TRAEFIK] = ["/usr/sbin/nginx", "/usr/bin/caddy", newestPath("traefik")];
+const [NGINX, CADDY] = ["/usr/sbin/nginx", "/usr/bin/caddy"];
 
 /** Starts an application that answers with status 204, or with the one that its path names. */
 async function startApplication(): Promise<string> {
@@ -91,20 +91,26 @@ it.runIf(existsSync(CADDY))("finds a Caddyfile's sites, with snippets and variab
   expect(await find()).toEqual(["a.test/", "app.wild.test/api/", "b.test/"]);
 });
 
-it.runIf(existsSync(TRAEFIK))("finds the routers in Traefik's own files", async () => {
-  const [[port], application] = [await freePorts(1), await startApplication()];
-  const folder = folderWith({
-    "traefik.yml": `global: { checkNewVersion: false, sendAnonymousUsage: false }
-entryPoints: { web: { address: "127.0.0.1:${port}" } }
-providers:\n  file:\n    # filename: old.yml\n    directory: "routes"\n`,
-    "routes/a.yml": `http:
-  services: { app: { loadBalancer: { servers: [{ url: "http://${application}" }] } } }
-  routers:\n    a:\n      service: app\n      rule: "Host(\`a.test\`) || Host(\`b.test\`)"\n`,
-    "routes/more/c.toml":
-      '[http.routers.c]\nservice = "app"\nrule = "Host(`c.test`) && PathPrefix(`/api`)"\n',
+it.each([
+  [[], {}, "a.test/ b.test/ c.test/api"],
+  [["--configFile=none.yml", "--providers.file.filename", "old.yml"], {}, "old.test/"],
+  [["--configFile", "none.yml"], { TRAEFIK_PROVIDERS_FILE_DIRECTORY: "routes/more" }, "c.test/api"],
+])("finds Traefik's routers under the options %j and variables %j", async (args, env, expected) => {
+  const router = (rule: string) => `http:\n  routers:\n    a:\n      rule: "${rule}"\n`;
+  const cwd = folderWith({
+    "traefik.yml": 'providers:\n  file:\n    # filename: old.yml\n    directory: "routes"\n',
+    "none.yml": "log: {}\n",
+    "old.yml": router("Host(`old.test`)"),
+    "routes/a.yml": `${router("Host(`a.test`) || Host(`b.test`)")}# rule: Host(\`off.test\`)\n`,
+    "routes/a.yml.bak": router("Host(`off.test`)"),
+    "routes/more/c.toml": '[http.routers.c]\nrule = "Host(`c.test`) && PathPrefix(`/api`)"\n',
   });
-  const find = await sitesOf([TRAEFIK], folder, port);
-  expect(await find()).toEqual(["a.test/", "b.test/", "c.test/api"]);
+  // This process only has Traefik's arguments, variables and directory.
+  const standIn = spawn("/bin/sh", ["-c", "echo; read line", ...args], { cwd, env });
+  onTestFinished(() => void standIn.kill());
+  await once(standIn.stdout, "data");
+  const sites = await configuredSites({ pid: standIn.pid, parent: process.pid, name: "traefik" });
+  expect(sites.map(({ host, path }) => host + path).join(" ")).toBe(expected);
 });
 
 it("records a given URL, and refuses one that could not be compared", async () => {
