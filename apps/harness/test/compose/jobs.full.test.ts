@@ -132,6 +132,16 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     await expect.poll(check, { timeout: 240_000, interval: 5_000 }).toBe("ticked\n");
   });
 
+  it("skips an image that was never built with push --ignore-missing", async () => {
+    const site = testProject(cluster, "site");
+    site.write({ web: { image: "127.0.0.1:5999/web", build: "." } });
+    expect((await site.run("push")).code).toBe(1);
+    expect(await site.run("push", "--ignore-missing")).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("Skipped 127.0.0.1:5999/web"),
+    });
+  });
+
   it("applies umask to exec too, and hides a service's name on one network", async () => {
     const lab = testProject(cluster, "lab");
     const hidden = { use_service_name_alias: false, aliases: ["shown"] };
