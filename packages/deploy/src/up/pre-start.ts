@@ -15,7 +15,8 @@ export function withDueHooks(
   const starting = deploymentsOf(services)
     .filter(({ service }) => changed.has(service))
     .flatMap((deployment) => deployment.members ?? [deployment])
-    .map(({ service }) => service);
+    // If one hook of a service runs, all of them do.
+    .map(({ service }) => project.services[service]?.hook?.service ?? service);
   const resting = rows.filter(({ action }) => action === "none").map(({ service }) => service);
   const due = services
     .filter(({ service, instances }) => resting.includes(service) && instances.length > 0)
