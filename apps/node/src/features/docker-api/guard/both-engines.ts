@@ -53,7 +53,7 @@ export async function answerForBoth(
 
 /** Returns undefined for a request that Flotilla's usual endpoint answers. */
 async function targetOf(
-  { request, caller }: Exchange,
+  { request, caller, signal }: Exchange,
   { wrapper }: Scope,
 ): Promise<Exchange["target"] | "docker"> {
   const { path } = partsOf(request);
@@ -70,7 +70,11 @@ async function targetOf(
   const [, given, action] = /^\/containers\/\/?([^/]+)\/(.+)$/.exec(path) ?? [];
   if (given === undefined) return "docker";
   let name = given;
-  const inDocker = await readDocker<Inspection>(wrapper.dockerSocket, `/containers/${given}/json`);
+  const inDocker = await readDocker<Inspection>(
+    wrapper.dockerSocket,
+    `/containers/${given}/json`,
+    signal,
+  );
   if (inDocker !== undefined) {
     name = inDocker.Name.slice(1);
     const project = projectOfCopy(wrapper, name, inDocker.Config.Labels, inDocker.State.Status);
@@ -118,7 +122,7 @@ function listBoth(wrapper: Wrapper): Endpoint {
     if (limit > 0) query.set("all", "1");
     query.delete("limit");
     const path = `/containers/json?${query}`;
-    const listed = (await readDocker<Summary[]>(wrapper.dockerSocket, path)) ?? [];
+    const listed = (await readDocker<Summary[]>(wrapper.dockerSocket, path, call.signal)) ?? [];
 
     const others = listed.filter(({ Names: [name = ""], Labels, State }) => {
       const project = projectOfCopy(wrapper, name.slice(1), Labels, State);
