@@ -19,7 +19,7 @@ describe.runIf(canRunServers)("workers behind NAT", { timeout: 900_000 * PATIENC
   let laptop: Shell;
 
   const fetchFrom = (from: string, to: string) => {
-    const wget = ["exec", "-T", from, "wget", "-T5", "-qO-", `http://${to}/`];
+    const wget = ["exec", "-T", from, "timeout", "5", "wget", "-qO-", `http://${to}/`];
     const isAnswered = async () => (await laptop.ok("compose", ...wget)) === `${to}\n`;
     return waitFor(`${from} to reach ${to}`, isAnswered, LONG);
   };
