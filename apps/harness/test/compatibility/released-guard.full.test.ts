@@ -12,8 +12,8 @@ it.runIf(hasRelease && canRunSystemdServer)(
     const release = realpathSync(await releasedBuild());
     const server = await startScriptServer([release]);
     await server.sh(`${release}/bin/flotilla migrate from-docker --yes shop wiki`);
-    const dump = "cd /srv/shop; docker compose exec -T db printenv DB_FILE";
-    expect(await server.sh(dump)).toBe("/db/rows");
+    const dump = "cd /srv/shop; docker compose exec -T web cat /files/photo";
+    expect(await server.sh(dump)).toBe("photo");
     expect(await server.fails(asCron("ann", dump))).toContain("cannot be reached");
 
     const findings = async () =>
@@ -22,7 +22,7 @@ it.runIf(hasRelease && canRunSystemdServer)(
     const { hint } = (await findings()).find(isMissing);
     await server.sh(`${/run (.*)/.exec(hint)[1]} --yes`);
     expect((await findings()).filter(isMissing)).toEqual([]);
-    expect(await server.sh(asCron("ann", dump))).toBe("/db/rows");
+    expect(await server.sh(asCron("ann", dump))).toBe("photo");
     expect(await server.sh(asCron("ann", "docker exec wiki-app-1 cat /files/page"))).toBe("page");
 
     await server.sh(migrate("to-docker"));
