@@ -303,6 +303,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /deployments/:name": project({ shows: "start" }),
 
   ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
+    GET /underlay/paths,
     POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,
     POST /volumes/:name/relocate, POST /docker-writers, POST /docker-volumes,
     POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
