@@ -2,6 +2,7 @@ import { connect } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../errors.js";
+import { standardInput } from "../local-process/standard-streams.js";
 
 /**
  * `flotilla fd-forward`: connects standard input and output to a unix socket, for fleetctl's
@@ -10,13 +11,14 @@ import { CliError } from "../errors.js";
  */
 export async function fdForward(path: string): Promise<void> {
   const socket = connect({ path, allowHalfOpen: true });
+  const input = standardInput();
   try {
     // The second pipeline reports socket errors too.
-    void pipeline(process.stdin, socket).catch(() => undefined);
+    void pipeline(input, socket).catch(() => undefined);
     await pipeline(socket, process.stdout);
   } catch (error) {
     throw new CliError(`${path}: ${messageOf(error)}`, { cause: error });
   } finally {
-    process.stdin.destroy();
+    input.destroy();
   }
 }

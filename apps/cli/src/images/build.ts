@@ -10,6 +10,7 @@ import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
+import { standardInput } from "../local-process/standard-streams.js";
 import type { Environment } from "../options/global-options.js";
 import { assignments } from "../options/repeatable-options.js";
 import { TransferProgress } from "../output/transfer-progress.js";
@@ -78,7 +79,7 @@ export async function build(
         environment,
         progress: observer,
       })
-    : api.images.build(body, observer.count(process.stdin), progress);
+    : api.images.build(body, observer.count(standardInput()), progress);
   await showImages(context, "Built", await built, quiet);
 }
 

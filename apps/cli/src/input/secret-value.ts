@@ -1,6 +1,7 @@
 import { createReadStream } from "node:fs";
 import { messageOf, SECRET_BYTES_MAX } from "@flotilla/internal";
 import { CliError } from "../errors.js";
+import { standardInput } from "../local-process/standard-streams.js";
 
 /** Reads a file, or standard input for `-`, byte for byte. Stops as soon as it exceeds the limit. */
 export async function readValue(file: string, note: (line: string) => void): Promise<Buffer> {
@@ -8,7 +9,7 @@ export async function readValue(file: string, note: (line: string) => void): Pro
   const chunks: Buffer[] = [];
   let size = 0;
   try {
-    const stream = file === "-" ? process.stdin : createReadStream(file);
+    const stream = file === "-" ? standardInput() : createReadStream(file);
     for await (const chunk of stream as AsyncIterable<Buffer>) {
       chunks.push(chunk);
       size += chunk.length;

@@ -1,16 +1,21 @@
 import { createReadStream, fstatSync, read, statSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";
+import { isatty } from "node:tty";
 import { freeChunk, writeChunk } from "@flotilla/internal/node";
 
 /** Each read of a file passes through the thread pool, so few large ones are cheaper. */
 const FILE_READ_BYTES = 1024 * 1024;
 
-/** Returns standard input, for bulk data. For a block device, `process.stdin` would be empty. */
+/**
+ * Returns standard input as a stream that may be destroyed. For a block device, `process.stdin` would
+ * be empty. For a file or /dev/null, destroying it would close descriptor 0.
+ */
 export function standardInput(): Readable {
   const stats = fstatSync(0);
-  if (!stats.isFile() && !stats.isBlockDevice()) return process.stdin;
-  // Descriptor 0 stays open, so that no other file gets its number.
+  const isDevice = stats.isBlockDevice() || (stats.isCharacterDevice() && !isatty(0));
+  if (!stats.isFile() && !isDevice) return process.stdin;
+  // Descriptor 0 stays open. If another file got its number, libuv would abort on closing that.
   const fs = { read, close: (_: number, done: () => void) => done() };
   return createReadStream("", { fd: 0, fs, highWaterMark: FILE_READ_BYTES });
 }

@@ -2,6 +2,7 @@ import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { showImages } from "../../images/image-names.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
+import { standardInput } from "../../local-process/standard-streams.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { type AciOptions, aciRequest } from "./aci.js";
 
@@ -23,7 +24,7 @@ export async function loadImages(
     throw new CliError("no archive to load", { hint, exitCode: 2 });
   }
   const file = input === "-" ? undefined : await openArchive(input, LAYOUT_HINT);
-  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
+  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? standardInput();
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
     const archive = progress.count("sending", source, file?.size);

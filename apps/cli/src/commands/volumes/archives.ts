@@ -4,7 +4,7 @@ import type { BackupQuery, RestoreQuery } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
-import { isStandardOutput } from "../../local-process/standard-streams.js";
+import { isStandardOutput, standardInput } from "../../local-process/standard-streams.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { unlinkedText } from "./unlinked.js";
 
@@ -48,7 +48,7 @@ export async function restore(
   }
   const hint = `run: tar -C DIRECTORY -c . | flotilla volume restore ${name} -`;
   const file = path === "-" ? undefined : await openArchive(path, hint);
-  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
+  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? standardInput();
   let damage: Error | undefined;
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
