@@ -27,6 +27,9 @@ export const UNDERLAY_MTU = 1_320;
 /** The UDP port of {@link UNDERLAY_LINK}. */
 export const UNDERLAY_PORT = 51_874;
 
+/** The bit of a packet's mark which shows that a table has checked it, on its way to or from {@link UNDERLAY_LINK}. */
+export const CHECKED_MARK = 0x400_0000;
+
 /** The firewall refuses TCP connections and UDP datagrams to this port of a gateway, which shows that its host is up. */
 export const PROBE_PORT = 9;
 

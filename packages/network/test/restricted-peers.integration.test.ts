@@ -2,7 +2,14 @@ import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { wireguardPublicKey } from "../src/host/wireguard.js";
 import { HostUnderlay, planUnderlay, type UnderlayMachine } from "../src/internal.js";
-import { ask, canRun, has, type Machine, Site } from "./site.js";
+import { ask, canRun, has, type Machine, RANGE, Site } from "./site.js";
+
+const hasWireguard = canRun && has("wg") && has("wireguard-go");
+
+function describe({ key, host, subnet }: Machine, role: UnderlayMachine["role"], address: string) {
+  const publicKey = wireguardPublicKey(key);
+  return { id: host.name, name: host.name, role, address, publicKey, subnet };
+}
 
 it.skipIf(!canRun)(
   "lets a restricted peer reach only routed ports and shared networks",
@@ -32,15 +39,11 @@ it.skipIf(!canRun)(
   },
 );
 
-it.skipIf(!canRun || !has("wg") || !has("wireguard-go"))(
+it.skipIf(!hasWireguard)(
   "lets an exposed peer reach only the open ports of a host without container networks",
   async () => {
     await using site = await Site.create(2);
     const [home, rented] = site.machines as [Machine, Machine];
-    const describe = ({ key, host }: Machine, role: UnderlayMachine["role"], address: string) => ({
-      ...{ id: host.name, name: host.name, role, address },
-      publicKey: wireguardPublicKey(key),
-    });
     const near = describe(home, "manager", home.host.ip);
     const far = { ...describe(rented, "exposed", "10.213.77.1"), endpoint: rented.host.ip };
     const onHome = new HostUnderlay(home.run);
@@ -57,5 +60,60 @@ it.skipIf(!canRun || !has("wg") || !has("wireguard-go"))(
     expect(await askHome(80, { wait: 30 })).toBe(`home ${far.address}`);
     expect(await askHome(81)).toBe("silence");
     expect(await askHome(80, { protocol: "udp" })).toBe("silence");
+  },
+);
+
+it.skipIf(!hasWireguard)(
+  "keeps an exposed peer out while the firewall is missing, or does not know it",
+  async () => {
+    await using site = await Site.create(2);
+    const [home, rented] = site.machines as [Machine, Machine];
+    const near = describe(home, "manager", home.host.ip);
+    const far = { ...describe(rented, "exposed", "10.213.77.1"), endpoint: rented.host.ip };
+    const onHome = new HostUnderlay(home.run);
+    const applyUnderlay = () =>
+      onHome.apply({ ...planUnderlay(near, [far], RANGE), openPorts: [80] }, new Map(), home.key);
+    const applyNetwork = (machine: Machine, subnet?: string) => {
+      const state = site.stateOf(machine);
+      const peers = state.peers.map((peer) => ({
+        ...peer,
+        subnet: subnet ?? peer.subnet,
+        underlay: "direct" as const,
+        restricted: machine === home,
+      }));
+      return machine.network.apply({ ...state, peers }, { repair: true });
+    };
+    const answers = (to: string) =>
+      waitFor(to, async () => /^(home|web) /.test(await ask(rented, to, { wait: 1 })));
+    const isSilent = async (to: string) =>
+      expect(await ask(rented, to, { wait: 0.5 }), to).toBe("silence");
+
+    await site.serve(home, "home", 80, 81);
+    const farState = planUnderlay(far, [near], RANGE);
+    await new HostUnderlay(rented.run).apply(farState, new Map(), rented.key);
+    await applyUnderlay();
+    await applyNetwork(home);
+    await site.add("web", { address: "10.210.0.2", networks: ["shop"], routedPorts: [80] });
+    for (const machine of site.machines) await applyNetwork(machine);
+    await answers(`${near.address}:80`);
+    await answers("10.210.0.2:80");
+
+    await home.run(["nft", "flush ruleset"]);
+    await isSilent(`${near.address}:81`);
+    await isSilent("10.210.0.2:81");
+
+    // The underlay's table returns before that of the containers.
+    await applyUnderlay();
+    await answers(`${near.address}:80`);
+    await isSilent("10.210.0.2:81");
+    await isSilent("10.210.0.1:81");
+
+    // The containers' table has another peer in the underlay, but not yet this one.
+    await applyNetwork(home, "10.210.9.0/24");
+    await home.run(["ip", "route", "add", rented.subnet, "dev", "flt-underlay"]);
+    await isSilent("10.210.0.2:81");
+
+    await applyNetwork(home);
+    await answers("10.210.0.2:80");
   },
 );

@@ -10,6 +10,8 @@ import {
   UNDERLAY_PROTOCOL,
   UNDERLAY_TABLE,
 } from "../plan/underlay.js";
+import { planGates, REMOVE_GATES } from "../plan/underlay-gates.js";
+import { hasExposedPeer } from "../plan/underlay-guard.js";
 import type { UnderlayState } from "../plan/underlay-topology.js";
 import { commandRunner, type Run, runScript, succeeds, withInput } from "./commands.js";
 import { observeHost } from "./observe.js";
@@ -100,14 +102,17 @@ export class HostUnderlay {
     }
     // The firewall comes first, so that the link is never up without it.
     await this.#run(["nft", "-f", "-"], `${planUnderlayTable(state).join("\n")}\n`);
+    const isGuarded = hasExposedPeer(state);
     await runScript(this.#run, [
       ...(hasLink ? [] : [createWireguardLink(UNDERLAY_LINK)]),
+      ...(isGuarded ? planGates(state) : []),
       ...withInput("ip -batch -", planUnderlayRoutes(state, observed)),
       `echo 1 >${FORWARDING}`,
       ...withInput(
         `wg syncconf ${UNDERLAY_LINK} /dev/stdin`,
         planUnderlayPeers(state, relays, privateKey),
       ),
+      ...(isGuarded ? [] : [REMOVE_GATES]),
     ]);
     this.#applied = { plan, description: await this.#describe() };
     return true;

@@ -26,6 +26,7 @@ import { peerRestrictions } from "./restricted-peers.js";
 import { sourceObjects, subnetAddresses } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
 import { type AllowedTransit, TRANSIT_CHAIN, transitObjects } from "./transit.js";
+import { MARK_CHECKED } from "./underlay-guard.js";
 
 const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
@@ -64,6 +65,7 @@ export function planTable(state: HostState, transit?: AllowedTransit): Table {
   return new Map([
     chain("refuse", ["meta l4proto tcp reject with tcp reset", "reject"]),
     ...machineSets(facts),
+    ...underlaySets(facts),
     ...containerSets(facts),
     ...networkObjects(facts),
     ...serviceObjects(facts),
@@ -84,6 +86,13 @@ export function planTable(state: HostState, transit?: AllowedTransit): Table {
 /** The underlay stands for the tunnel only for packets between addresses of the range. */
 function ifUnderlay(state: HostState, rule: string): string[] {
   return usesUnderlay(state) ? [rule] : [];
+}
+
+/** The underlay may admit a peer's subnet before this table knows whether to restrict it. */
+function underlaySets(state: HostState): Entry[] {
+  const direct = state.peers.filter(({ underlay }) => underlay === "direct");
+  const subnets = direct.map(({ subnet }) => subnet.replace("/24", ""));
+  return usesUnderlay(state) ? [set("underlay_subnets", "ipv4_addr", subnets)] : [];
 }
 
 function machineSets({ backend, peers, protectedEndpoints, protectedPorts }: Facts): Entry[] {
@@ -219,13 +228,14 @@ function publishRule(address: string, ports: PublishedPorts): string {
 function filterChains(facts: Facts): Entry[] {
   const { range, subnet, gateway, backend, peers } = facts;
   const fromUnderlay = `iifname ${UNDERLAY} ip saddr ${range}`;
+  const fromKnownPeer = `iifname ${UNDERLAY} ip saddr & 255.255.255.0 @underlay_subnets`;
   const tunnel = `udp dport ${TUNNEL_PORTS.vxlan}`;
   const ifVxlan = (...rules: string[]): string[] =>
     backend === "vxlan" && peers.length > 0 ? rules : [];
   return [
     baseChain("sources", "filter hook prerouting priority raw", [
       `iifname ${ANY_LINK} goto own_sources`,
-      ...ifUnderlay(facts, `${fromUnderlay} ip daddr ${subnet} ip saddr != ${subnet} accept`),
+      ...ifUnderlay(facts, `${fromKnownPeer} ip daddr ${subnet} ${MARK_CHECKED} accept`),
       ...ifVxlan(`${tunnel} ip saddr @vxlan_peers notrack accept`),
       `iif != "lo" ip saddr ${range} drop`,
       `iif != "lo" ip daddr ${range} drop`,

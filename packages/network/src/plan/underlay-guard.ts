@@ -1,15 +1,23 @@
 // An exposed machine is the one that is most likely to be broken into, so the others limit what it reaches.
-import { TUNNEL_PORTS, UNDERLAY_LINK } from "../names.js";
+import { CHECKED_MARK, TUNNEL_PORTS, UNDERLAY_LINK } from "../names.js";
 import type { UnderlayPeer, UnderlayState } from "./underlay-topology.js";
+
+/** The statement of nft that sets {@link CHECKED_MARK}. */
+export const MARK_CHECKED: string = `meta mark set meta mark | ${CHECKED_MARK}`;
+
+/** Tells whether a host must limit one of its peers. */
+export function hasExposedPeer({ peers }: UnderlayState): boolean {
+  return peers.some(({ role }) => role === "exposed");
+}
 
 /**
  * Returns the rules of a chain that sees packets before any NAT, so that they cover published ports too.
  * A host without an exposed peer has none.
  */
 export function underlayGuardRules(state: UnderlayState): string[] {
-  const { address, subnet, containerRange, openPorts, isRelay, peers } = state;
+  if (!hasExposedPeer(state)) return [];
+  const { address, openPorts, isRelay, peers } = state;
   const exposed = new Set(peers.filter(({ role }) => role === "exposed").map(({ id }) => id));
-  if (exposed.size === 0) return [];
 
   // A relay can send with the address of a peer that it forwards for.
   const trusted = peers.filter(
@@ -21,8 +29,9 @@ export function underlayGuardRules(state: UnderlayState): string[] {
     `iifname != "${UNDERLAY_LINK}" accept`,
     "ct state established,related accept",
     ...ifAny(addressesOf(trusted), (list) => `ip saddr ${list} accept`),
-    // The containers' own table limits these, and each destination of a relay has its own guard.
-    ...(subnet && containerRange ? [`ip saddr ${containerRange} ip daddr ${subnet} accept`] : []),
+    // The containers' table marks the packets that it will limit. It may be missing.
+    `meta mark & ${CHECKED_MARK} != 0 accept`,
+    // Each destination of a relay has its own guard.
     ...ifAny(isRelay ? addressesOf(peers) : [], (list) => `ip daddr ${list} accept`),
     `ip daddr != ${address} drop`,
     ...ifAny(openPorts, (list) => `tcp dport ${list} accept`),

@@ -5,7 +5,7 @@ import { parseAddress, parseCidr } from "../addresses.js";
 import { NetworkError } from "../errors.js";
 import { PREFIX, UNDERLAY_LINK, UNDERLAY_MTU, UNDERLAY_PORT, VETH_PREFIX } from "../names.js";
 import { checkPort } from "../state.js";
-import { underlayGuardRules } from "./underlay-guard.js";
+import { hasExposedPeer, MARK_CHECKED, underlayGuardRules } from "./underlay-guard.js";
 import { isDistantRole, type UnderlayState } from "./underlay-topology.js";
 
 /** The name of the underlay's nftables table (family `inet`). */
@@ -147,7 +147,8 @@ export function planUnderlayTable(state: UnderlayState): string[] {
     `add table inet ${UNDERLAY_TABLE}`,
     `delete table inet ${UNDERLAY_TABLE}`,
     `table inet ${UNDERLAY_TABLE} {`,
-    ...chain("guard", "filter hook prerouting priority mangle", underlayGuardRules(state)),
+    // It runs before other programs, such as wg-quick, replace a packet's mark.
+    ...chain("guard", "filter hook prerouting priority mangle - 10", underlayGuardRules(state)),
     ...chain("input", "filter hook input priority filter - 20", [
       `${from} ip daddr ${address} accept`,
       ...ofContainers(from),
@@ -166,6 +167,10 @@ export function planUnderlayTable(state: UnderlayState): string[] {
       ...ofContainers(to),
       `${to} iifname != "${UNDERLAY_LINK}" ip saddr != ${address} snat ip to ${address}`,
     ]),
+    // See `planGates`.
+    ...(hasExposedPeer(state)
+      ? chain("checked", "filter hook postrouting priority 500", [`${to} ${MARK_CHECKED}`])
+      : []),
     "}",
   ];
 }
