@@ -112,7 +112,8 @@ async function observe(
   const { ip: clusterIp = "" } = contact;
   const ip = candidate.ip ?? network.publicAddresses[0] ?? network.privateAddresses[0] ?? "";
   if (!isIPv4(clusterIp) || !isIPv4(ip) || clusterIp.startsWith("127.")) return undefined;
-  if (isPublic(clusterIp) && isPublic(ip)) return undefined;
+  // SSH may have reached a public server through a VPN. That is a wrong address, but no NAT.
+  if (isPublic(clusterIp) && [ip, ...network.publicAddresses].some(isPublic)) return undefined;
 
   const failed = await tryDirectPath(candidate, ip, contact);
   if (failed === undefined) return undefined;
