@@ -9,12 +9,14 @@ function answers(machine: NetworkMachine, from: string, to: string, name: string
   return waitFor(`${name} to answer`, async () => (await fetchFrom(machine, from, to)) === name);
 }
 
+/** The guide promises this time after a change of address. WireGuard's timers decide it, not the CPU. */
+const HEALING = { timeoutMs: 30_000 };
+
 /** Waits until a machine reaches another one's API, which needs no certificate for its health. */
-function reaches(from: NetworkMachine, to: NetworkMachine) {
+function reaches(from: NetworkMachine, to: NetworkMachine, limit?: typeof HEALING) {
   const curl = ["curl", "-ksS", "--noproxy", "*", "--max-time", "2", `${to.addresses.api}/health`];
-  return waitFor(`${from.name} to reach ${to.name}`, async () => {
-    return (await runOn(from.host, ...curl)).stdout.includes(to.id);
-  });
+  const isReached = async () => (await runOn(from.host, ...curl)).stdout.includes(to.id);
+  return waitFor(`${from.name} to reach ${to.name}`, isReached, limit);
 }
 
 describe.skipIf(!canRunSites)("the underlay", () => {
@@ -41,7 +43,7 @@ describe.skipIf(!canRunSites)("the underlay", () => {
     expect(shellIn(server.host, "ip -brief link")).not.toContain("flotilla-wg");
 
     const publicIp = home.changeAddress();
-    await reaches(rented, server);
+    await reaches(rented, server, HEALING);
     await waitFor("the new endpoint", async () => {
       const [path] = await rented.api.membership.underlayPaths();
       return path.endpoint?.startsWith(`${publicIp}:`);
