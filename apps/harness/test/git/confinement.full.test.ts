@@ -1,7 +1,12 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { GIT_LIMITS } from "@flotilla/client";
+import { loadProject } from "@flotilla/compose";
+import { deployProject } from "@flotilla/deploy";
+import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { writeFolder } from "../folders/support.js";
 import {
   canRunNetworkCluster,
   type NetworkCluster,
@@ -189,27 +194,67 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a followed repository", () 
     });
   });
 
-  it("is reached at a limited caller's URL only outside the cluster, and gives it no wider rights", async () => {
+  it("has no setting that a limited caller can change", async () => {
     const { api } = cluster;
-    await using onMachine = await Forge.start(cluster.root, cluster.machines[0].host);
-    const [near, far] = [onMachine.repository("public-near"), forge.repository("public-far")];
-    for (const repository of [near, far]) repository.push(SITE);
     await follow("tenant", SITE);
+    await settled(api, "tenant");
     const { api: tenant } = await clientOf("deploy", "tenant");
-
-    const changed = await tenant.git.follow("tenant", { url: near.httpsUrl, ca: onMachine.ca });
-    expect(changed.hasToken).toBe(false);
-    expectFollow(await settled(api, "tenant"), { obstacle: { reason: "no-connection" } });
-    await tenant.git.follow("tenant", { url: far.httpsUrl, ca: forge.ca });
-    expectFollow(await settled(api, "tenant"), { state: "current" });
-    await api.git.follow("tenant", { url: near.httpsUrl, ca: onMachine.ca });
-    expectFollow(await settled(api, "tenant"), { state: "current" });
+    expect((await tenant.git.list()).map(({ project }) => project)).toEqual(["tenant"]);
+    expectFollow(await checked(tenant, "tenant"), { state: "current" });
 
     const refused = { code: "not-allowed" };
-    await expect(tenant.git.follow("tenant", { access: "cluster" })).rejects.toMatchObject(refused);
+    await expect(tenant.git.follow("tenant", { directory: "x" })).rejects.toMatchObject(refused);
+    await expect(tenant.git.unfollow("tenant")).rejects.toMatchObject(refused);
     await api.git.follow("tenant", { access: "cluster" });
-    await expect(tenant.git.follow("tenant", { branch: "x" })).rejects.toMatchObject(refused);
     await expect(tenant.git.resume("tenant")).rejects.toMatchObject(refused);
-    expect((await tenant.git.list()).map(({ project }) => project)).toEqual(["tenant"]);
+  });
+
+  it("is not completed with the files of a limited caller's up", async () => {
+    const { api } = cluster;
+    await follow("mixed", SITE);
+    await settled(api, "mixed");
+    const { api: tenant } = await clientOf("deploy", "mixed");
+    const cwd = writeFolder(join(cluster.root, "mixed"), {
+      "compose.yaml": JSON.stringify(SITE["compose.yaml"]),
+      "compose.override.yaml": "services: { web: { environment: [FROM=tenant] } }",
+      "html/index.html": "",
+    });
+    await deployProject(tenant, { name: "mixed", load: (one) => loadProject({ cwd, ...one }) });
+    const text = async () => JSON.stringify(await api.unit("mixed-web@1.service"));
+    expect(await text()).toContain("FROM=tenant");
+
+    await api.git.resume("mixed");
+    expectFollow(await settled(api, "mixed"), { state: "current" });
+    expect(await text()).not.toContain("FROM=tenant");
+  });
+
+  it("is refused beyond the limit of its files", async () => {
+    const repository = await follow("many", {});
+    await settled(cluster.api, "many");
+    const blob = repository.git("hash-object", "-w", "/dev/null");
+    const lines = Array.from(
+      { length: GIT_LIMITS.files + 1_000 },
+      (_, i) => `100644 ${blob}\t${i}\n`,
+    );
+    const options = { cwd: repository.clone, input: lines.join("") };
+    execFileSync("git", ["update-index", "--index-info"], options);
+    repository.git("commit", "--quiet", "--message", "Add many files");
+    repository.git("push", "origin", "main");
+    expectFollow(await checked(cluster.api, "many"), { obstacle: { reason: "too-large" } });
+  });
+
+  it("fails a commit that the server lists but cannot deliver", async () => {
+    const { api } = cluster;
+    const repository = await follow("damaged", {}, { intervalMs: 5_000 });
+    await api.git.pause("damaged");
+    repository.push({ lost: "content" });
+    const blob = repository.git("rev-parse", "HEAD:lost");
+    rmSync(join(repository.bare, "objects", blob.slice(0, 2), blob.slice(2)));
+    await api.git.resume("damaged");
+    const hasFailed = async () => (await api.git.get("damaged")).state === "failed";
+    await waitFor("the commit to fail", hasFailed, { timeoutMs: 120_000 });
+    expect(await findingsOf(cluster, "damaged")).toMatchObject([
+      { code: "git-commit-failed", what: expect.stringContaining("cannot read") },
+    ]);
   });
 });

@@ -107,6 +107,38 @@ describe.runIf(canRunNetworkCluster && canServeGit)("following", { timeout: 300_
     expect(readFileSync(`${folder}data/new`, "utf8")).toBe("new\n");
   });
 
+  it("keeps the untracked env files of a running folder, also those of a later manual deployment", async () => {
+    const files = {
+      "mail-db.container": container("EnvironmentFile=shared.env\nEnvironmentFile=db.env"),
+      "mail-site.pod": "[Pod]\n",
+      "mail-web.container": container(
+        "Pod=mail-site.pod\nEnvironmentFile=shared.env\nEnvironmentFile=web.env",
+      ),
+      "web.env": "THEME=dark\n",
+    };
+    const untracked = { "shared.env": "ZONE=a b\n", "db.env": 'PASSWORD="first"\n' };
+    const folder = writeFolder(join(cluster.root, "mail"), { ...files, ...untracked });
+    await n1.ok("deploy", "--healthy=0", folder);
+    const read = (unit: string) => inside(unit, 'echo "$ZONE,$PASSWORD,$THEME,$V"');
+    expect(await read("mail-web")).toBe("a b,,dark,\n");
+    const before = await runningOf("mail");
+
+    const repository = forge.repository("public-mail");
+    repository.push(files);
+    await n1.ok("git", "follow", "mail", ...publicly(forge, repository), "--access=cluster");
+    expect(await runningOf("mail")).toEqual(before);
+
+    const db = `${files["mail-db.container"]}Environment=V=2\n`;
+    await deployed("mail", repository.push({ "mail-db.container": db, "web.env": "" }));
+    expect(await read("mail-db")).toBe('a b,"first",,2\n');
+    expect(await read("mail-web")).toBe("a b,,,\n");
+
+    writeFolder(folder, { "db.env": "PASSWORD=second\n", "web.env": "" });
+    await n1.ok("deploy", "--healthy=0", folder);
+    await n1.ok("git", "resume", "mail");
+    expect(await read("mail-db")).toBe("a b,second,,2\n");
+  });
+
   it("deploys only the project of a repository whose inputs have changed", async () => {
     const repository = forge.repository("public-home");
     repository.push({

@@ -5,7 +5,7 @@ import type { Controller, Engine } from "../../engine/engine.js";
 import { Follower, type FollowerParts, isSameFollow } from "./follower.js";
 import { refuseUnknown } from "./follows.js";
 import type { FollowRecord } from "./records.js";
-import { AUTHOR, deploymentsSince, stateOf } from "./state.js";
+import { AUTHOR, deploymentsSince, pauseForStop, stateOf } from "./state.js";
 
 /** The steps of each kind that run at the same time. A deployment has its commit in memory. */
 const STEPS_MAX = { poll: 4, deploy: 2 } as const;
@@ -67,7 +67,6 @@ export class GitController implements Controller {
     clearTimeout(this.#alarm);
     this.#endOutdated();
     await Promise.all([...this.#steps.values()].map(({ ended }) => ended));
-    await this.#parts.outside.release();
   }
 
   get #isLeading(): boolean {
@@ -81,8 +80,10 @@ export class GitController implements Controller {
   }
 
   #endOutdated(): void {
-    for (const [project, { record, abort }] of this.#steps) {
-      if (!this.#isLeading || !isSameFollow(this.#recordOf(project), record)) abort.abort();
+    for (const [project, { kind, record, abort }] of this.#steps) {
+      const isStopped = kind === "deploy" && pauseForStop(this.#parts.view, project, record);
+      const isCurrent = this.#isLeading && isSameFollow(this.#recordOf(project), record);
+      if (isStopped || !isCurrent) abort.abort();
     }
   }
 
@@ -91,8 +92,6 @@ export class GitController implements Controller {
     const all = this.#parts.view.records.gitFollow;
     clearTimeout(this.#alarm);
     for (const project of this.#times.keys()) if (!all.has(project)) this.#times.delete(project);
-    const needsOutside = this.#isLeading && all.values().some(({ value }) => value.isUrlLimited);
-    if (!needsOutside && this.#steps.size === 0) void this.#parts.outside.release();
     if (!this.#isLeading) return;
 
     const next = [...all.keys()].flatMap((project) => this.#nextStep(project) ?? []);

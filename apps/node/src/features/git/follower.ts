@@ -8,17 +8,25 @@ import { type EarlierParts, readEarlier } from "./earlier-files.js";
 import type { Follows } from "./follows.js";
 import { type Report, readCommit } from "./program/protocol.js";
 import type { FollowRecord } from "./records.js";
-import { explainFailure, gitInputs, type Poll, type Remote, readPoll, whyNoGit } from "./remote.js";
+import {
+  explainFailure,
+  gitInputs,
+  isCertificateFailure,
+  type Poll,
+  type Remote,
+  readPoll,
+  whyNoGit,
+} from "./remote.js";
 import { runProgram } from "./run-program.js";
-import type { OutsideNetwork } from "./sandbox/private-network.js";
 import { runSandbox, type SandboxResult, type SandboxRun } from "./sandbox/sandbox.js";
-import { AUTHOR, deploymentsSince, pauseForStop } from "./state.js";
+import { AUTHOR, deploymentsSince, isSsh, pauseForStop } from "./state.js";
+import type { SystemCas } from "./system-cas.js";
 
 /** The parts of the daemon that a {@link Follower} uses. */
 export interface FollowerParts extends EarlierParts {
   readonly api: ApiServer;
   readonly follows: Follows;
-  readonly outside: OutsideNetwork;
+  readonly systemCas: SystemCas;
   /** Returns a private directory for the sandboxes and their sockets. */
   readonly workDirectory: () => Promise<string>;
 }
@@ -31,9 +39,9 @@ export interface Turn {
   readonly signal: AbortSignal;
 }
 
-type Sandbox = Pick<SandboxRun, "workDirectory" | "network" | "signal">;
+type Sandbox = Pick<SandboxRun, "workDirectory" | "signal">;
 
-/** The runs of one commit that may end without a report, as when the leader changes. */
+/** The runs of one commit that may end without a report, as when the leader changes or the fetch fails. */
 const TRIES_MAX = 3;
 
 /** Polls a project's branch, or deploys its newest commit, and stores the result. */
@@ -79,7 +87,7 @@ export class Follower {
     if ("reason" in sandbox) return this.#giveUp(sandbox);
 
     const remote = await this.#remote();
-    const { source, ...past } = await readEarlier(project, record, this.#parts);
+    const { source, ...past } = await readEarlier(project, record, this.#parts, sandbox.signal);
     // An interrupted run may have changed the project, and the hint of a waiting commit names that commit.
     const lastInputs = running || outcome?.state === "waiting" ? undefined : outcome?.inputs;
     const { variables } = remote.credentials;
@@ -88,12 +96,11 @@ export class Follower {
 
     const result = await runProgram(this.#parts.api, remote, job, sandbox);
     const report = result.report ?? this.#withoutReport(result);
-    if (report === undefined) return this.#giveUp(explainFailure(remote, result, "fetch"));
+    if (report === undefined) return this.#failFetch(explainFailure(remote, result, "fetch"));
 
-    const { origin, files } = past.earlier;
-    const kept = files.filter(({ path }) => report.kept?.includes(path));
+    const { origin } = past.earlier;
     const also = report.kept && [
-      await vault.putOp(project, "files", { origin, files: kept, source }),
+      await vault.putOp(project, "files", { origin, files: report.kept, source }),
     ];
     await this.#conclude(report, readCommit(result.stdout), also);
   }
@@ -102,10 +109,15 @@ export class Follower {
     const sandbox = await this.#sandbox();
     if ("reason" in sandbox) return { obstacle: sandbox };
     const remote = await this.#remote();
-    const result = await withLimit(sandbox.signal, GIT_LIMITS.pollMs, (signal) =>
-      runSandbox({ ...sandbox, ...gitInputs("poll", remote), signal }),
-    );
-    return readPoll(remote, result);
+    const { systemCas } = this.#parts;
+    const { record } = remote;
+    const ca = record.ca || isSsh(record.url) ? undefined : await systemCas.of(record.url);
+    if (ca !== undefined) {
+      const poll = await runPoll({ ...remote, record: { ...record, ca } }, sandbox);
+      if (!poll.obstacle || !isCertificateFailure(poll.obstacle.message)) return poll;
+      systemCas.discard(record.url);
+    }
+    return runPoll(remote, sandbox);
   }
 
   /** Returns why an interrupted run must not be repeated, if there is one and it must not. */
@@ -162,15 +174,23 @@ export class Follower {
     // A build can add consequences to those that were accepted.
     const accepted = state === "waiting" ? undefined : null;
     return this.#write(
-      { running: null, newest, outcome, deployed, accepted, file, isFolder },
+      { running: null, failedFetches: null, newest, outcome, deployed, accepted, file, isFolder },
       also,
     );
   }
 
+  /** Fails a commit that the server lists but does not deliver. Each poll would otherwise end its finding. */
+  #failFetch(obstacle: GitObstacle): Promise<void> {
+    const failedFetches = (this.#turn.record.failedFetches ?? 0) + 1;
+    if (failedFetches < TRIES_MAX) return this.#giveUp(obstacle, failedFetches);
+    return this.#conclude(this.#failure("deployment", obstacle.message));
+  }
+
   /** Ends a run that could not read the repository. The next successful poll starts another. */
-  #giveUp(obstacle: GitObstacle): Promise<void> {
+  #giveUp(obstacle: GitObstacle, failedFetches?: number): Promise<void> {
     const outcome = this.#turn.record.running ? null : undefined;
-    return this.#write({ running: null, outcome, unreachable: this.#unreachable(obstacle) });
+    const unreachable = this.#unreachable(obstacle);
+    return this.#write({ running: null, failedFetches, outcome, unreachable });
   }
 
   #unreachable(obstacle: GitObstacle | undefined): FollowRecord["unreachable"] | null {
@@ -183,22 +203,10 @@ export class Follower {
     return { project, record, credentials };
   }
 
-  /** Returns the place and the network for `git`, or why this machine has none. */
+  /** Returns the place for `git`, or why this machine cannot run it. */
   async #sandbox(): Promise<Sandbox | GitObstacle> {
     const { record, signal } = this.#turn;
-    const obstacle = whyNoGit(record.url);
-    if (obstacle !== undefined) return obstacle;
-
-    const network = record.isUrlLimited ? await this.#parts.outside.get() : undefined;
-    if (record.isUrlLimited && network === undefined) {
-      const message = `cannot read ${record.url}: the URL of a limited credential needs container networks on the leader`;
-      return {
-        reason: "no-git",
-        message,
-        hint: "run flotilla doctor, or let an admin give the URL",
-      };
-    }
-    return { workDirectory: await this.#parts.workDirectory(), network, signal };
+    return whyNoGit(record.url) ?? { workDirectory: await this.#parts.workDirectory(), signal };
   }
 
   #write(change: Change<FollowRecord>, also: readonly RequestOp[] = []): Promise<void> {
@@ -211,6 +219,13 @@ export class Follower {
     };
     return this.#parts.follows.update(project, apply, leadership).then(() => undefined);
   }
+}
+
+async function runPoll(remote: Remote, sandbox: Sandbox): Promise<Poll> {
+  const result = await withLimit(sandbox.signal, GIT_LIMITS.pollMs, (signal) =>
+    runSandbox({ ...sandbox, ...gitInputs("poll", remote), signal }),
+  );
+  return readPoll(remote, result);
 }
 
 /** Tells whether work that began with an earlier record may continue. */

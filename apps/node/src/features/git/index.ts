@@ -2,8 +2,6 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { deploymentsFeature } from "../deployments/index.js";
 import type { Feature, FeatureDefinition } from "../feature.js";
-import { type Names, namesFeature } from "../names/index.js";
-import { type Network, networkFeature } from "../network/index.js";
 import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { GitController } from "./controller.js";
@@ -11,12 +9,10 @@ import { gitFindings } from "./findings.js";
 import { Follows } from "./follows.js";
 import { GIT_KINDS } from "./records.js";
 import { gitRoutes } from "./routes.js";
-import { OutsideNetwork } from "./sandbox/private-network.js";
+import { SystemCas } from "./system-cas.js";
 import { Vault } from "./vault.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
-  readonly names: Names;
-  readonly network: Network;
   readonly projects: Projects;
   readonly secrets: Secrets;
 }
@@ -30,12 +26,10 @@ export const gitFeature: FeatureDefinition<Feature, Needs> = {
   },
   needs: {
     deployments: deploymentsFeature,
-    names: namesFeature,
-    network: networkFeature,
     projects: projectsFeature,
     secrets: secretsFeature,
   },
-  async open(context, { names, network, projects, secrets }) {
+  async open(context, { projects, secrets }) {
     const { view, models } = context;
     const { ownership, revisions, sources, writer } = projects;
     const vault = new Vault(context, secrets.sealer);
@@ -48,10 +42,9 @@ export const gitFeature: FeatureDefinition<Feature, Needs> = {
       start({ router, engine, api }) {
         gitRoutes(router, { view, follows, vault, writer });
         if (engine === undefined) return;
-        const outside = new OutsideNetwork(network, names);
         const workDirectory = emptiedOnce(join(context.directory.path, "git"));
-        const own = { api, follows, vault, outside, workDirectory };
-        const parts = { view, models, ownership, revisions, sources, ...own };
+        const own = { api, follows, vault, workDirectory, systemCas: new SystemCas() };
+        const parts = { view, models, ownership, revisions, sources, secrets, ...own };
         controller = new GitController(parts, engine, context.log.child({ part: "git" }));
         engine.addController("git", controller);
       },

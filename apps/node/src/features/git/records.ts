@@ -36,8 +36,6 @@ const OutcomeSchema = fields({
 
 const FollowSchema = fields({
   url: v.string(),
-  /** A limited caller has chosen the URL, so it reaches only what that caller's containers do. */
-  isUrlLimited: v.boolean(),
   branch: optional(v.string()),
   directory: v.string(),
   intervalMs: v.number(),
@@ -66,6 +64,8 @@ const FollowSchema = fields({
   isFolder: optional(v.boolean()),
   /** A run has begun at this store revision, and has no outcome yet. A new leader repeats it. */
   running: optional(fields({ revision: v.number(), tries: v.number() })),
+  /** The fetches that have failed since the last outcome, each after a successful poll. */
+  failedFetches: optional(v.number()),
   outcome: optional(OutcomeSchema),
   accepted: optional(fields({ commit: v.string(), names: v.array(v.string()) })),
 });

@@ -8,6 +8,7 @@ import { isBranchName } from "./requests.js";
 import type { SandboxResult, SandboxRun } from "./sandbox/sandbox.js";
 import { fingerprintOf } from "./ssh-keys.js";
 import { isSsh } from "./state.js";
+import { systemBundle } from "./system-cas.js";
 import type { Credentials } from "./vault.js";
 
 /** A project's repository, with all that opens it. */
@@ -24,12 +25,6 @@ export interface Poll {
   /** The host's key, if it is to be pinned. */
   readonly pin?: { readonly hostKey: string; readonly knownHost: string };
 }
-
-/** The system's certificates, on Debian and on Fedora. */
-const CA_BUNDLES = [
-  "/etc/ssl/certs/ca-certificates.crt",
-  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-];
 
 const HOST_ALIAS = "forge";
 const SSH_OPTIONS = [
@@ -73,7 +68,7 @@ export function gitInputs(
   }
 
   // The directory of certificates repeats the system's bundle, and reading those is most of a poll's work.
-  const bundle = ca ? "/tmp/trust" : CA_BUNDLES.find((path) => existsSync(path));
+  const bundle = ca ? "/tmp/trust" : systemBundle();
   const settings = bundle ? [`sslCAInfo = ${bundle}`, "sslCAPath = /.flotilla/empty"] : [];
   // After a redirection, git would send the header to the other host.
   if (credentials.token !== undefined) {
@@ -139,7 +134,7 @@ export function explainFailure(
   command: "poll" | "fetch",
 ): GitObstacle {
   const { project, record, credentials } = remote;
-  const { url, isUrlLimited } = record;
+  const { url } = record;
   if (stderr.includes("Host key verification failed")) {
     return changedHostKey(remote, /SHA256:[A-Za-z\d+/]{43}/.exec(stderr)?.[0]);
   }
@@ -163,12 +158,15 @@ export function explainFailure(
       "a token is not sent after a redirection; use the final URL, which may end in .git";
     return { reason: "no-access", message, hint };
   }
-  const hint = /certificate/i.test(stderr)
+  const hint = isCertificateFailure(stderr)
     ? `for a private CA, run ${follow} --git-ca-file FILE`
-    : isUrlLimited
-      ? "the URL of a limited credential reaches no machine of the cluster; an admin's does"
-      : "check the URL and the server; polls continue";
+    : "check the URL and the server; polls continue";
   return { reason: "no-connection", message, hint };
+}
+
+/** Tells whether a message of `git` says that the server's certificate is not trusted. */
+export function isCertificateFailure(message: string): boolean {
+  return /certificate/i.test(message);
 }
 
 function changedHostKey({ project, record }: Remote, offered: string | undefined): GitObstacle {

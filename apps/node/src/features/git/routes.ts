@@ -68,8 +68,6 @@ export function gitRoutes(router: Router, parts: RouteParts): void {
       const project = nameOf(call);
       await view.refresh();
       if (view.lookup("gitFollow", project).type === "absent") refuseUnknown(project);
-      const record = view.records.gitFollow.get(project)?.value;
-      if (record !== undefined) refuseLimited(call, record);
       await follows.remove(project);
       call.response.writeHead(204).end();
     })
@@ -129,8 +127,8 @@ async function follow(call: Call<unknown>, parts: RouteParts): Promise<FollowRec
           record: known,
           credentials: (await vault.read(project, "credentials")) ?? { variables: {} },
         }
-      : newSettings(request.url ?? refuseUnknown(project), caller, view.revision);
-    const { record, credentials } = withRequest(project, present, request, caller);
+      : newSettings(request.url ?? refuseUnknown(project), view.revision);
+    const { record, credentials } = withRequest(project, present, request);
     await writer.create([project]);
 
     const also = [await vault.putOp(project, "credentials", credentials)];

@@ -14,6 +14,8 @@ import { AUTHOR } from "./state.js";
 /** Numbers the sockets. Their paths are no longer than that of the daemon's own. */
 let sockets = 0;
 
+const KeptFileSchema = v.object({ path: v.string(), mode: v.number(), content: v.string() });
+
 /** The program has read the repository's files, so its report is checked. */
 const ReportSchema: v.GenericSchema<unknown, Report> = v.object({
   state: v.picklist(["same", "current", "waiting", "failed"]),
@@ -21,7 +23,7 @@ const ReportSchema: v.GenericSchema<unknown, Report> = v.object({
   inputs: v.exactOptional(v.string()),
   file: v.exactOptional(v.string()),
   isFolder: v.exactOptional(v.boolean()),
-  kept: v.exactOptional(v.array(v.string())),
+  kept: v.exactOptional(v.array(KeptFileSchema)),
 });
 
 /**
@@ -32,7 +34,7 @@ export async function runProgram(
   api: ApiServer,
   remote: Remote,
   job: Job,
-  sandbox: Pick<SandboxRun, "workDirectory" | "network" | "signal">,
+  sandbox: Pick<SandboxRun, "workDirectory" | "signal">,
 ): Promise<SandboxResult & { readonly report?: Report }> {
   const { project, record } = remote;
   const limit = record.access === "cluster" ? {} : { project };

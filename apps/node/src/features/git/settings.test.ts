@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { LOCAL_CALLER } from "../../api/auth/caller.js";
 import { checked } from "../../api/checked.js";
 import { PutFollowSchema } from "./requests.js";
 import { newSettings, withRequest } from "./settings.js";
@@ -7,11 +6,9 @@ import { describeFollow } from "./state.js";
 
 const HTTPS = "https://forge.example/team/shop.git";
 const SSH = "git@forge.example:team/shop.git";
-const LIMITED = { kind: "user", name: "ci", role: "deploy", project: "shop" };
 
-const apply = (present, body, caller = LOCAL_CALLER) =>
-  withRequest("shop", present, checked(PutFollowSchema, body), caller);
-const first = (body) => apply(newSettings(body.url, LOCAL_CALLER, 1), body);
+const apply = (present, body) => withRequest("shop", present, checked(PutFollowSchema, body));
+const first = (body) => apply(newSettings(body.url, 1), body);
 
 describe("a URL", () => {
   it.each([
@@ -63,15 +60,11 @@ it("changes only the named settings, and shows no value", () => {
   expect(JSON.stringify([record, describeFollow("shop", record)])).not.toContain("secret");
 });
 
-it("gives another repository neither the token nor the trust of the caller who chose the first", () => {
+it("does not give another repository the token", () => {
   const before = first({ url: HTTPS, token: "secret" });
-  expect(apply(before, { url: HTTPS }, LIMITED)).toEqual(before);
-  const { record, credentials } = apply(before, { url: `${HTTPS}-other` }, LIMITED);
-  expect([record.isUrlLimited, record.hasToken, credentials.token]).toEqual([
-    true,
-    false,
-    undefined,
-  ]);
+  expect(apply(before, { url: HTTPS })).toEqual(before);
+  const { record, credentials } = apply(before, { url: `${HTTPS}-other` });
+  expect([record.hasToken, credentials.token]).toEqual([false, undefined]);
 });
 
 it("keeps the deploy key and the pinned host key until another host key is named", () => {

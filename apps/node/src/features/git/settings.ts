@@ -1,5 +1,4 @@
 import { GIT_LIMITS, type PutGitFollow } from "@flotilla/client";
-import type { Caller } from "../../api/auth/caller.js";
 import { NodeError } from "../../errors.js";
 import { withChange } from "../../state/writes/settings.js";
 import type { FollowRecord } from "./records.js";
@@ -14,10 +13,9 @@ export interface Settings {
 }
 
 /** Returns the settings of a project that begins to follow at a store revision. */
-export function newSettings(url: string, caller: Caller, since: number): Settings {
+export function newSettings(url: string, since: number): Settings {
   const record: FollowRecord = {
     url,
-    isUrlLimited: caller.project !== undefined,
     directory: ".",
     intervalMs: GIT_LIMITS.intervalDefaultMs,
     access: "project",
@@ -32,12 +30,7 @@ export function newSettings(url: string, caller: Caller, since: number): Setting
 }
 
 /** Applies a request to a project's settings. Throws NodeError if the result is invalid. */
-export function withRequest(
-  project: string,
-  present: Settings,
-  request: PutGitFollow,
-  caller: Caller,
-): Settings {
+export function withRequest(project: string, present: Settings, request: PutGitFollow): Settings {
   const { token, variables: changed = {}, ...named } = request;
   const { url = present.record.url, hostKey = present.record.hostKey } = request;
   const misplaced = isSsh(url) ? token || request.ca : request.hostKey;
@@ -49,8 +42,7 @@ export function withRequest(
   let { record, credentials } = present;
   // A token may open more than the repository for which it was given.
   if (url !== record.url) {
-    const isUrlLimited = caller.project !== undefined;
-    record = withChange(record, { isUrlLimited, hostKey: null, knownHost: null, newest: null });
+    record = withChange(record, { hostKey: null, knownHost: null, newest: null });
     credentials = { ...credentials, token: undefined };
   }
   if (hostKey !== record.hostKey) record = withChange(record, { knownHost: null });

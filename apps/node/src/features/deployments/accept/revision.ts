@@ -36,7 +36,12 @@ export function revisionRequestOf(
 function originOf({ caller, program, request }: Admitted): Origin {
   const { restores } = program.plan;
   const { provenance } = request.action === "up" ? request : {};
-  const common = { author: caller.name, at: Date.now(), ...(provenance && { provenance }) };
+  const common = {
+    author: caller.name,
+    ...(caller.project !== undefined && { isLimited: true }),
+    at: Date.now(),
+    ...(provenance && { provenance }),
+  };
   return restores ? { cause: "rollback", ...common, restores } : { cause: "up", ...common };
 }
 

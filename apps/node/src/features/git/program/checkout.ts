@@ -14,16 +14,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
-import type { Consequence } from "@flotilla/client";
+import type { Consequence, SourceFile } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
 import type { LoadOptions } from "@flotilla/compose";
 import { COMPOSE_FILE_NAMES } from "@flotilla/compose/internal";
 import { isAddition, unitFilesIn } from "@flotilla/deploy/internal";
 import { isWithin } from "@flotilla/internal";
-import type { Job } from "./protocol.js";
-
-/** `git.sh` puts the commit here. */
-const REPOSITORY = "/.flotilla/checkout";
+import { type Job, REPOSITORY } from "./protocol.js";
 
 /** A commit that is ready to be loaded. Paths are absolute. */
 export interface Checkout {
@@ -32,8 +29,8 @@ export interface Checkout {
   readonly mainFile: string | undefined;
   /** The options of the earlier deployment, as far as they were named. */
   readonly options: Pick<LoadOptions, "files" | "overrideFiles" | "envFiles" | "profiles">;
-  /** The earlier files that the commit lacks, by their recorded paths. */
-  readonly kept: readonly string[];
+  /** The earlier files that the commit lacks. */
+  readonly kept: readonly SourceFile[];
   readonly consequences: readonly Consequence[];
 }
 
@@ -114,14 +111,14 @@ function restoreFiles(
   { earlier, isSource }: Job,
   place: (path: string) => string,
 ): Pick<Checkout, "kept" | "consequences"> {
-  const kept: string[] = [];
+  const kept: SourceFile[] = [];
   const consequences: Consequence[] = [];
   for (const { path, mode, content } of earlier.files) {
     // An earlier main file would hide one of another name.
     if (content === undefined || path === earlier.origin?.composeFiles?.[0]) continue;
     const [target, bytes] = [place(path), Buffer.from(content, "base64")];
     if (!existsSync(target)) {
-      kept.push(path);
+      kept.push({ path, mode, content });
       if (makeDirectory(dirname(target))) writeFileSync(target, bytes, { mode: mode | 0o400 });
     } else if (!isSource && !(isFile(target) && bytes.equals(readFileSync(target)))) {
       const name = relative(earlier.origin?.directory ?? "/", path);

@@ -6,20 +6,24 @@ import { type Client, ClientError, createClient } from "@flotilla/client";
 import { unaccepted } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { arrange } from "./checkout.js";
+import { rebuildEnvFiles } from "./env-files.js";
 import { digestOf } from "./inputs.js";
 import { failureOf, waitingFor } from "./obstacles.js";
-import { type Job, type Report, readCommit } from "./protocol.js";
+import { type Job, REPOSITORY, type Report, readCommit } from "./protocol.js";
 import { composeRelease, folderRelease } from "./release.js";
 
 /** These errors say nothing about the commit, so the daemon repeats the run. */
 const INTERRUPTIONS = ["unreachable", "uncertain", "store-unavailable", "machine-unreachable"];
 
-async function deployCommit(api: Client, job: Job): Promise<Report> {
+async function deployCommit(api: Client, given: Job): Promise<Report> {
   const { id, subject } = readCommit(readFileSync("/.flotilla/commit", "utf8"))!;
   const short = id.slice(0, 12);
-  const accept = job.accepted?.commit === id ? job.accepted.names : [];
+  const accept = given.accepted?.commit === id ? given.accepted.names : [];
+  let job = given;
   let facts: Omit<Report, "state"> = {};
   try {
+    const rebuilt = rebuildEnvFiles(job, join(REPOSITORY, job.directory));
+    job = { ...job, earlier: { ...job.earlier, files: [...job.earlier.files, ...rebuilt] } };
     const checkout = arrange(job);
     if (checkout === undefined) {
       const message = `commit ${short} has no Compose file and no units in ${job.directory}, so nothing was changed`;

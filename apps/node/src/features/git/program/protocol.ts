@@ -2,6 +2,9 @@
 import type { GitObstacle, SourceFile, SourceInfo } from "@flotilla/client";
 import { printable } from "@flotilla/internal";
 
+/** `git.sh` puts the commit here. */
+export const REPOSITORY = "/.flotilla/checkout";
+
 /** How a project was deployed without Git: from where, with which options, and with which files. */
 export interface EarlierFiles {
   /** Absent for a new project. A folder has only its `directory`. */
@@ -16,6 +19,8 @@ export interface Job {
   readonly directory: string;
   readonly variables: Readonly<Record<string, string>>;
   readonly earlier: EarlierFiles;
+  /** For a folder that a user has deployed: the variables from each container's env files, by its file's name. */
+  readonly containerVariables?: Readonly<Record<string, readonly [string, string][]>>;
   /** `earlier` is a whole source, so the commit is expected to have some of its files. */
   readonly isSource: boolean;
   /** The project has been deployed, and never from this repository. */
@@ -34,7 +39,7 @@ export interface Report {
   readonly file?: string;
   readonly isFolder?: boolean;
   /** The earlier files that later commits are to get too. Present once a deployment was attempted. */
-  readonly kept?: readonly string[];
+  readonly kept?: readonly SourceFile[];
 }
 
 /** Reads the line with which `git.sh` describes the commit that it has fetched. */

@@ -29,11 +29,7 @@ if [ $# -gt 0 ]; then
 fi
 
 echo "git:x:$USER_ID:$USER_ID::/root:/bin/sh" >etc/passwd
-if [ -n "${RESOLVERS+set}" ]; then
-  echo "$RESOLVERS" >etc/resolv.conf
-else
-  cp /etc/hosts /etc/resolv.conf etc 2>/dev/null || true
-fi
+cp /etc/hosts /etc/resolv.conf etc 2>/dev/null || true
 
 umask 022
 # shellcheck disable=SC3045 # Every shell of Linux can limit the memory, in KiB.

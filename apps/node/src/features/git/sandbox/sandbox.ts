@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import { GIT_LIMITS } from "@flotilla/client";
-import type { PrivateNetwork } from "@flotilla/image/build";
 import ENTER_SCRIPT from "./enter.sh?raw";
 import GIT_SCRIPT from "./git.sh?raw";
 
@@ -19,8 +18,6 @@ const STDERR_MAX = 8_192;
 export interface SandboxRun {
   /** A private directory. The sandbox is mounted in it, in a namespace of its own. */
   readonly workDirectory: string;
-  /** Default: the machine's network. The program never has one. */
-  readonly network: PrivateNetwork | undefined;
   /** The script's variables. They must hold no credential. */
   readonly environment: Readonly<Record<string, string>>;
   readonly credential: string;
@@ -42,18 +39,15 @@ export interface SandboxResult {
 
 /** Runs `git.sh`, and perhaps the program, in a sandbox. No process, mount or file outlasts the call. */
 export async function runSandbox(run: SandboxRun): Promise<SandboxResult> {
-  const { workDirectory, network, program, signal } = run;
+  const { workDirectory, program, signal } = run;
   const argv = [
     ...["--pdeathsig", "KILL", "--no-new-privs"],
-    ...(network ? ["nsenter", `--net=${network.namespacePath}`] : []),
     ...["unshare", "--mount", "--ipc", "--pid", "--fork", "--kill-child"],
     ...["sh", "-c", ENTER_SCRIPT, "flotilla-git"],
     ...(program ? [process.execPath, program.file, program.socket] : []),
   ];
-  const resolvers = network?.dnsServers.map((address) => `nameserver ${address}`).join("\n");
   const env = {
     ...run.environment,
-    ...(resolvers !== undefined && { RESOLVERS: resolvers }),
     PATH: "/usr/bin:/bin",
     GIT_SCRIPT,
     USER_ID: String(USER_ID),

@@ -100,8 +100,9 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: (all, scope) => all.filter(({ project }) => project === scope.project),
   },
   "GET /flotilla/v1/git/:name": OWN_PROJECT,
-  "PUT /flotilla/v1/git/:name": OWN_PROJECT,
-  "DELETE /flotilla/v1/git/:name": OWN_PROJECT,
+  // The settings decide what the leader's network and an admin's key or token are used for.
+  "PUT /flotilla/v1/git/:name": "refused",
+  "DELETE /flotilla/v1/git/:name": "refused",
   "POST /flotilla/v1/git/:name/pause": OWN_PROJECT,
   "POST /flotilla/v1/git/:name/resume": OWN_PROJECT,
   "POST /flotilla/v1/git/:name/check": OWN_PROJECT,

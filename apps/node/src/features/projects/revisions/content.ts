@@ -62,7 +62,7 @@ export function inEffect(revisions: readonly StoredRevision[]): StoredRevision[]
 
 /** Joins a revision with its result. */
 export function withResult(requested: Revision, result?: RevisionResult): StoredRevision {
-  const { deployment: _deployment, statement: _statement, spec, ...revision } = requested;
+  const { deployment: _id, statement: _statement, isLimited: _, spec, ...revision } = requested;
   const { at: _at, isVoid: _isVoid, absentVolumes = [], deviation, ...ending } = result ?? {};
   const volumes = (deviation ?? requested).volumes.filter((name) => !absentVolumes.includes(name));
   const joined = { ...revision, ...ending, volumes, requested, ...(result && { result }) };

@@ -15,7 +15,11 @@ import type { UnitGroup } from "./deployed-state.js";
 import { UnitGroupSchema } from "./stored-group.js";
 
 /** Says who has asked for a revision, when and how. */
-export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "provenance">;
+export interface Origin
+  extends Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "provenance"> {
+  /** The author's credential is limited to the project. */
+  readonly isLimited?: boolean;
+}
 
 /** All services of a project at one time. */
 export interface ProjectContent extends Pick<ProjectRevision, "services"> {
@@ -92,6 +96,7 @@ export const RevisionSchema: v.GenericSchema<unknown, Revision> = fields({
   revision: v.number(),
   at: v.number(),
   author: optional(v.string()),
+  isLimited: optional(v.boolean()),
   cause: v.string(),
   restores: optional(v.number()),
   provenance: optional(
