@@ -40,6 +40,17 @@ it.runIf(canRunSystemdServer)(
     const helper = "docker run --name helper -v shop_db:/db localhost:5000/notes cat /db/rows";
     expect(await as("ann", `${helper}; docker rm helper`)).toBe("new\nhelper");
 
+    const created = `id=$(docker create -v shop_db:/db localhost:5000/notes)
+      docker cp $id:/db/rows - | tar -xO; docker rm -v $id >/dev/null`;
+    expect(await as("ann", created)).toBe("new");
+
+    // A script finds every volume with its present data, also an anonymous one.
+    await server.sh("docker exec wiki-app-1 sh -c 'echo anonymous >/data/rows'");
+    const eachVolume = `for volume in $(docker volume ls -q); do
+      docker run --rm -v $volume:/v localhost:5000/notes sh -c 'cat /v/rows || true' 2>/dev/null
+      done | sort | xargs`;
+    expect(await as("ann", eachVolume)).toBe("anonymous new");
+
     // The result of cp is the same in both engines.
     const copies = (name: string) => `rm -rf in out; mkdir -p in/sub; echo a >in/sub/a
       docker cp in ${name}:/x; docker cp in ${name}:/x; docker cp in/. ${name}:/y; docker cp in/sub/a ${name}:/x/b

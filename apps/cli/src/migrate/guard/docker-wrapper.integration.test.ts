@@ -20,6 +20,9 @@ const IN_DOCKER = {
   heir: ["exited", "heir", { "com.docker.compose.project": "shop" }],
   twin: ["running", "twin", ofCompose("shop")],
   db: ["exited", "db", ofCompose("shop")],
+  // The volumes that Docker has.
+  ci_cache: ["", "ci_cache", {}],
+  shop_data: ["", "shop_data", {}],
   "0123abcd": ["exited", "solo", {}],
 };
 
@@ -66,9 +69,9 @@ beforeEach(async () => {
   view = await serve("root.sock", ({ url }, response) =>
     response.writeHead(url.includes("typo") ? 404 : 200).end(
       JSON.stringify({
-        State: { Status: "exited" },
+        State: { Status: url.includes("helper") ? "exited" : "running" },
         Name: "/a",
-        Labels: url.includes("ffff") && ofCompose("shop"),
+        Labels: !url.includes("helper") && ofCompose("shop"),
       }),
     ),
   );
@@ -97,11 +100,14 @@ it.each([
   ["cp ./db:a own:/db", "docker"],
   ["inspect -f db own alpine:3", "docker"],
   ["rm db", "docker"],
-  ["rm -fv ffff00", "docker"],
+  ["rm -v ffff00", "docker"],
+  ["rm -f own idle typo", "docker"],
   ["rm typo", "docker"],
   ["-H tcp://far.invalid stop db", "docker"],
   ["run --rm -v ci_cache:/d -v /srv/shop_data:/e --volumes-from own alpine", "docker"],
   ["run --volumes-from typo alpine", "docker"],
+  ["create -v typo:/d -v ./shop_data:/e -v /shop_data alpine", "docker"],
+  ["run --rm -it alpine rsync -v shop_data:/d .", "docker"],
   ["volume inspect ci_cache", "docker"],
   ["exec -itu own db ls", "root.sock"],
   ["container restart own db", "root.sock"],
@@ -112,6 +118,8 @@ it.each([
   ["container ls -q", "root.sock"],
   ["compose ls", "root.sock"],
   ["volume inspect shop_data", "root.sock"],
+  ["volume inspect anon-shop-db", "root.sock"],
+  ["volume ls -q", "root.sock"],
 ])("sends docker %s to %s", async (command, engine) => {
   expect(await sh(`docker ${command}`)).toBe(`${engine}: ${command}`);
 });
@@ -120,13 +128,30 @@ it.each([
   "-v shop_data:/d:ro",
   "--volume=shop_data:/d",
   "--mount type=volume,source=shop_data,target=/d",
+  "--rm -e A=b --name x -itv shop_data:/d -v /srv:/e -v .:/f",
+  "--future-switch -v shop_data:/d",
+  "-v anon-shop-db:/d",
   "--network shop_default",
   "--volumes-from db:ro",
   "--volumes-from ffff00",
 ])("runs a container with %s in Flotilla", async (option) => {
-  expect(await sh(`docker container run ${option} alpine`)).toBe(
-    `flotilla: docker run ${option} alpine`,
-  );
+  for (const verb of ["run", "create"]) {
+    expect(await sh(`docker container ${verb} ${option} alpine`)).toBe(
+      `flotilla: docker ${verb} ${option} alpine`,
+    );
+  }
+});
+
+it.each([
+  "-v shop_data:/from -v ci_cache:/to",
+  "--mount src=typo,dst=/to --volumes-from db",
+  "--network shop_default -v ci_cache:/to",
+])("refuses a container with %s, which needs both engines", async (options) => {
+  expect(await sh(`docker run ${options} alpine`)).toMatch(/^error: .* has not\n.*exit 1$/s);
+});
+
+it.each(["-f db", "own ffff00 -vf"])("refuses rm %s, whose service would stay", async (words) => {
+  expect(await sh(`docker rm ${words}`)).toMatch(/^error: .* runs in Flotilla.*exit 1$/s);
 });
 
 it("removes such a container in Flotilla", async () => {

@@ -6,7 +6,7 @@ find_project() {
   _project=" $_names"
   case $_project in
     *" $1:$2="*) _project=${_project#*" $1:$2="} _project=${_project%% *} ;;
-    *) return 1 ;;
+    *) _project='' && return 1 ;;
   esac
 }
 
@@ -33,9 +33,14 @@ find_containers() {
   done
 }
 
+# Tells whether a word can name a container, a volume or a network.
+is_name() {
+  case $1 in '' | *[!a-zA-Z0-9_.-]*) return 1 ;; esac
+}
+
 # Other words, such as the name of an image, name no container.
 add_container() {
-  case ${1#/} in '' | *[!a-zA-Z0-9_.-]*) ;; *) _containers="$_containers $1" ;; esac
+  ! is_name "${1#/}" || _containers="$_containers $1"
 }
 
 # Asks Docker about _containers. It sets _left to those that a moved project has left there or had
@@ -84,58 +89,126 @@ route_containers() {
   run_for_docker_only
 }
 
-# Sets _subject and _project if the arguments of run use a volume, network or container that has moved.
-find_moved_use() {
-  _containers=''
+# Sets _volumes, _networks and _containers to those that the options of run or create name.
+find_uses() {
+  _volumes='' _networks='' _containers=''
   while [ $# -gt 0 ]; do
-    case $1 in
-      --*=*) _option=${1%%=*} _value=${1#*=} ;;
-      -v?*) _option=-v _value=${1#-v} ;;
-      *) _option=$1 _value=${2-} ;;
-    esac
+    _option=$1 _value=''
     shift
-    case $_option:,$_value in
-      -v:* | -[it]v:* | -[it][it]v:* | --volume:*) _kind=volume _value=${_value%%:*} ;;
-      --mount:*,src=*) _kind=volume _value=${_value#*src=} _value=${_value%%,*} ;;
-      --mount:*,source=*) _kind=volume _value=${_value#*source=} _value=${_value%%,*} ;;
-      --net:* | --network:*) _kind=network ;;
-      --volumes-from:* | --link:*) add_container "${_value%%:*}" && continue ;;
-      *) continue ;;
+    case $_option in
+      --*=*) _value=${_option#*=} _option=${_option%%=*} ;;
+      -v?*) _value=${_option#-v} _value=${_value#=} _option=-v ;;
+      --detach | --disable-content-trust | --init | --interactive | --no-healthcheck | \
+        --oom-kill-disable | --privileged | --publish-all | --quiet | --read-only | --rm | \
+        --sig-proxy | --tty | --use-api-socket) ;;
+      --* | -[acehlmpuvw] | -[dit][acehlmpuvw] | -[dit][dit][acehlmpuvw] | -[dit][dit][dit][acehlmpuvw])
+        case ${1--} in -*) ;; *) _value=$1 && shift ;; esac
+        ;;
+      -*) ;;
+      # The words after the image belong to its command.
+      *) return ;;
     esac
-    _subject="$_kind $_value"
-    find_project "$_kind" "$_value" && return
+    case $_option:,$_value in
+      -v:*:* | -[dit]*v:*:* | --volume:*:*) add_volume "${_value%%:*}" ;;
+      --mount:*,src=*) _value=${_value#*src=} && add_volume "${_value%%,*}" ;;
+      --mount:*,source=*) _value=${_value#*source=} && add_volume "${_value%%,*}" ;;
+      --net:* | --network:*) is_name "$_value" && _networks="$_networks $_value" ;;
+      --volumes-from:* | --link:*) add_container "${_value%%:*}" ;;
+    esac
+  done
+}
+
+# A source that starts with a dot is a path.
+add_volume() {
+  case $1 in .*) ;; *) is_name "$1" && _volumes="$_volumes $1" ;; esac
+}
+
+# Tells whether flotillad answers, and has the object at the path $1.
+is_in_view() {
+  find_view || return
+  case $(http_get "$_view" "$1") in 200*) return 0 ;; esac
+  return 1
+}
+
+# Tells whether a guarded project has the volume $1. Docker lacks its anonymous and its newer volumes.
+is_volume_in_flotilla() {
+  find_project volume "$1" && return
+  [ "$(http_get "$_docker_socket" "/volumes/$1")" = 404 ] && is_in_view "/volumes/$1"
+}
+
+# Notes that the command uses $1, which is in Flotilla. _project is its project, if that is known.
+note_moved_use() {
+  _subject=${_subject:-$1}
+  ! is_among "$_moving" "$_project" || _switching=$1
+}
+
+# Sets _subject to a volume, network or container that has moved, if the command uses one.
+# _foreign gets a volume that is not in Flotilla, and _switching anything that is being moved.
+find_moved_use() {
+  _subject='' _foreign='' _switching=''
+  for _volume in $_volumes; do
+    if is_volume_in_flotilla "$_volume"; then
+      note_moved_use "volume $_volume"
+    else
+      _foreign=$_volume
+    fi
+  done
+  for _network in $_networks; do
+    find_project network "$_network" && note_moved_use "network $_network"
   done
 
   [ -n "$_containers" ] || return
   sort_containers
   for _container in $_left $_unknown; do
-    _subject="container $_container"
-    find_project container "$_container" && return
-    _project=''
-    is_among "$_left" "$_container" && return
-    find_view && case $(http_get "$_view" "/containers/$_container/json") in 200*) return 0 ;; esac
+    if find_project container "$_container" || is_among "$_left" "$_container" ||
+      is_in_view "/containers/$_container/json"; then
+      note_moved_use "container $_container"
+    fi
   done
-  return 1
 }
 
 # Docker has only an old copy of a moved volume, so a helper container for one runs in Flotilla.
 route_run() {
-  { eval "find_moved_use $_operands" && is_for_this_docker; } || exec "$_real" "$@"
-  is_among "$_moving" "$_project" && refuse_moving "$_subject"
-  run_in_flotilla "$_subject" "run $_operands"
+  eval "find_uses $_operands"
+  find_moved_use
+  { [ -n "$_subject" ] && is_for_this_docker; } || exec "$_real" "$@"
+  [ -z "$_switching" ] || refuse_moving "$_switching"
+  # Flotilla would create an empty volume of that name, which no later command of Docker finds.
+  [ -z "$_foreign" ] || refuse "$_subject has moved to Flotilla, but volume $_foreign has not" \
+    "a container cannot use both engines, so mount a folder instead of $_foreign"
+  run_in_flotilla "$_subject" "$_action $_operands"
 }
 
 # Only such a helper container is removed in Flotilla. For a service, rm could mean either copy.
 route_removal() {
   eval "find_containers $_operands"
   sort_containers
-  { [ -n "$_unknown" ] && [ "$_unknown" = "$_containers" ] && find_view; } || return
-  for _container in $_unknown; do
+  { [ -n "$_left$_unknown" ] && find_view && is_for_this_docker; } || return
+  _helpers=''
+  for _container in $_left $_unknown; do
     # shellcheck disable=SC2046 # The status, the state, the name and the project.
     set -- $(http_get "$_view" "/containers/${_container#/}/json")
-    [ "${1-}:$#" = 200:3 ] || return
+    case ${1-}:${2-}:$# in
+      200:running:4) eval "refuse_force \"\$3\" \"\$4\" $_operands" ;;
+      200:*:3) is_among "$_left" "$_container" || _helpers="$_helpers $_container" ;;
+    esac
   done
-  is_for_this_docker && run_in_flotilla "container$_unknown" "rm $_operands"
+  [ "$_helpers" != "$_containers" ] || run_in_flotilla "container$_helpers" "rm $_operands"
+}
+
+# Docker would report that it has removed the container $1 of the project $2, which keeps running.
+refuse_force() {
+  _container=$1 _project=$2
+  shift 2
+  for _word; do
+    case $_word in
+      --force | --force=true | -f* | -[lv]f*)
+        refuse "container $_container runs in Flotilla, where rm cannot remove a service" \
+          "docker stop $_container stops it, and docker compose -p $_project down removes its project's containers" \
+          "FLOTILLA_GUARD=off before this command removes Docker's old copy"
+        ;;
+    esac
+  done
 }
 
 # Runs flotilla docker with the quoted words $2. $1 is the subject of a refusal.
@@ -149,7 +222,7 @@ run_in_flotilla() {
 route_volumes() {
   eval "set -- $_operands"
   for _word; do
-    find_project volume "$_word" && is_for_this_docker || continue
+    is_name "$_word" && is_volume_in_flotilla "$_word" && is_for_this_docker || continue
     await_daemon
     find_view && run_on_view
     refuse_access "volume $_word"
@@ -160,7 +233,7 @@ route_volumes() {
 find_action() {
   _action=$_verb
   case $_verb:${1-} in
-    container:ls | container:list) _action='ps' ;;
+    ps:* | container:ps | container:ls | container:list | volume:ls | volume:list) _action=list ;;
     container:?*) _action=$1 && shift ;;
     volume:inspect) _action=inspect-volume && shift ;;
   esac
@@ -172,8 +245,8 @@ route_docker() {
   case ${_host:-${DOCKER_HOST-}} in '' | unix://*) ;; *) [ -n "$_context" ] || exec "$_real" "$@" ;; esac
   eval "find_action $_arguments"
   case $_action in
-    ps) route_listing "$@" ;;
-    run) route_run "$@" ;;
+    list) route_listing "$@" ;;
+    create | run) route_run "$@" ;;
     rm) route_removal ;;
     inspect-volume) route_volumes ;;
     attach | commit | cp | diff | exec | export | inspect | kill | logs | pause | port | restart | \

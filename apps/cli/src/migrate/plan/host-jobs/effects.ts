@@ -5,6 +5,7 @@ import { type DockerData, readsOldData } from "@flotilla/internal/host-jobs";
 /** What moves, and what stays in Docker. */
 export interface Moving extends DockerData {
   readonly movedContainers: readonly string[];
+  readonly movedNetworks: readonly string[];
   readonly stayingContainers: readonly string[];
   readonly stayingProjects: readonly string[];
   /** The folders that have only projects that stay. */
@@ -31,6 +32,10 @@ const COMPOSE = new RegExp(`${DOCKER}(?: +|-)compose(?![\\w.-])(.*)`);
 const LACKING_VERB = new RegExp(
   `${DOCKER} +(?:container +)?(attach|commit|diff|export|pause|unpause|wait)\\b`,
 );
+const HELPER = new RegExp(`${DOCKER} +(?:container +)?(?:run|create) (.*)`);
+const NAMED_VOLUME =
+  /(?:(?:-v|--volume)[ =]+["']?(\w[\w.-]*):|\b(?:src|source)=(\w[\w.-]*)[,"' ])/g;
+const FORCED_REMOVAL = new RegExp(`${DOCKER} +(?:container +)?rm\\b[^;&|]* (?:-v?fv?|--force)\\b`);
 const PRUNE = new RegExp(`${DOCKER} +(?:system|container|volume) +prune\\b`);
 
 const BACKUP_HINT =
@@ -52,6 +57,14 @@ export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[
     effects.push({ text, hint });
   }
 
+  const helperArguments = HELPER.exec(line)?.[1];
+  if (helperArguments !== undefined) effects.push(...helperEffects(helperArguments, moving));
+
+  if (FORCED_REMOVAL.test(line) && namesAny(line, moving.movedContainers)) {
+    const text = "calls docker rm --force, which is refused for a moved container";
+    effects.push({ text, hint: "use docker stop, or docker compose down" });
+  }
+
   if (readsOldData(line, moving)) {
     const text = "reads Docker's volume directory, which will keep the data from before the move";
     effects.push({ text, hint: BACKUP_HINT });
@@ -66,11 +79,30 @@ export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[
 
 /** A line that names neither side, as one with a variable does, may mean a moved container. */
 function mayMeanMoved(line: string, { movedContainers, stayingContainers }: Moving): boolean {
-  const words = line.split(/[^\w.-]+/);
-  return (
-    words.some((word) => movedContainers.includes(word)) ||
-    !words.some((word) => stayingContainers.includes(word))
-  );
+  return namesAny(line, movedContainers) || !namesAny(line, stayingContainers);
+}
+
+function namesAny(line: string, names: readonly string[]): boolean {
+  return line.split(/[^\w.-]+/).some((word) => names.includes(word));
+}
+
+/** `rest` has the arguments of `docker run` or `docker create`. */
+function helperEffects(rest: string, moving: Moving): Effect[] {
+  const effects: Effect[] = [];
+  const shared = /--net(?:work)?[ =]+["']?container:(\S+)/.exec(rest)?.[1];
+  if (shared !== undefined && mayMeanMoved(shared, moving)) {
+    const text = "joins a container's network namespace, which fails for a moved container";
+    effects.push({ text, hint: "use docker exec, or --network with the project's network" });
+  }
+
+  const volumes = [...rest.matchAll(NAMED_VOLUME)].map(([, short, long]) => short ?? long ?? "");
+  const foreign = volumes.find((name) => !moving.movedVolumes.includes(name));
+  const movedNames = [...moving.movedVolumes, ...moving.movedContainers, ...moving.movedNetworks];
+  if (foreign !== undefined && namesAny(rest, movedNames)) {
+    const text = `gives a moved project's helper container Docker's volume ${foreign}, which is refused`;
+    effects.push({ text, hint: `mount a folder instead of ${foreign}` });
+  }
+  return effects;
 }
 
 /** Tells whether a line's only Compose command is surely for a project that stays in Docker. */

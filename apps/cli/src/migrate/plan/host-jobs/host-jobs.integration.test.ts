@@ -17,6 +17,7 @@ const container = (name, project, volume) => ({
     },
   },
   Mounts: [{ Name: volume }, bind(`/mnt/${name}`, "/files")],
+  NetworkSettings: { Networks: { [`${project}_default`]: {}, host: {} } },
 });
 const FACTS = {
   projects: [{ name: "shop", containers: [] }],
@@ -71,6 +72,10 @@ it.each([
   ["docker-compose -f a.yml down -v", /refused/],
   ["cd /srv/ci && docker compose -f ../shop/compose.yaml down --rmi all", /refused/],
   ["docker compose -p ci stop; docker compose -p shop pause", /pauses/],
+  ["docker run -v shop_data:/from -v saves:/to alpine cp -a /from /to", /volume saves/],
+  ["docker create --network shop_default --mount src=saves,dst=/to postgres", /volume saves/],
+  ["docker run --network container:shop-db-1 postgres pg_dump", /network namespace/],
+  ["docker rm -f shop-db-1", /rm --force/],
 ])("names %s", async (line, text) => {
   const root = makeRoot({ "/etc/crontab": `0 3 * * * root ${line}\n` });
   expect(await notesIn(root)).toEqual([expect.stringMatching(text)]);
@@ -82,6 +87,10 @@ it.each([
   "docker run --rm -v shop_data:/data alpine tar -c /data",
   "docker compose -p shop down",
   "docker pause ci",
+  "docker run -v shop_data:/data -v /srv/saves:/to -v $PWD:/here alpine",
+  "docker run --network host -v ci_cache:/cache alpine",
+  "docker run --network container:ci alpine",
+  "docker rm -f $helper",
   "docker compose -p ci down -v",
   "cd /srv/ci && docker compose pause",
   "docker-compose -f /srv/ci/compose.yaml down -v",

@@ -60,6 +60,9 @@ function movingOf({ projects, containers, dockerRoot }: JobFacts): Moving {
     movedVolumes: volumesOf(own),
     stayingVolumes: volumesOf(others),
     movedContainers: own.map(nameOf),
+    movedNetworks: own
+      .flatMap(({ NetworkSettings }) => Object.keys(NetworkSettings.Networks ?? {}))
+      .filter((name) => !["bridge", "host", "none"].includes(name)),
     stayingContainers: others.map(nameOf),
     stayingProjects: others.flatMap((one) => projectOf(one) ?? []),
     stayingFolders: foldersOf(others).filter((folder) => !foldersOf(own).includes(folder)),

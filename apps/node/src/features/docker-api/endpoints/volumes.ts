@@ -4,22 +4,31 @@ import { type DockerCall, DockerError, type Endpoint, reply, visible } from "./c
 import { byFlag, byLabel, byPattern, readFilters, testOf } from "./filters.js";
 
 /** `GET /volumes`. */
-export const listDockerVolumes: Endpoint = (call) => {
+export const listDockerVolumes: Endpoint = (call) =>
+  reply(call.response, { Volumes: filteredVolumes(call).map(volumeObject), Warnings: null });
+
+/** Returns the volumes that the client sees and that the request's filters select. */
+export function filteredVolumes(call: DockerCall): DockerVolume[] {
   const test = testOf<DockerVolume>(readFilters(call), {
     name: byPattern(({ name }) => [name]),
     label: byLabel(({ labels }) => labels),
     driver: (value) => () => value === "local",
     dangling: byFlag(({ units }) => units.length === 0),
   });
-  reply(call.response, { Volumes: volumesOf(call).filter(test).map(volumeObject), Warnings: null });
-};
+  return volumesOf(call).filter(test);
+}
 
 /** `GET /volumes/NAME`. */
 export const getVolume: Endpoint = (call) => {
   const volume = volumesOf(call).find(({ name }) => name === call.name);
-  if (volume === undefined) throw new DockerError(404, `get ${call.name}: no such volume`);
+  if (volume === undefined) throw noSuchVolume(call.name);
   reply(call.response, volumeObject(volume));
 };
+
+/** Returns Docker's error for a missing volume. */
+export function noSuchVolume(name: string): DockerError {
+  return new DockerError(404, `get ${name}: no such volume`);
+}
 
 /** A client that sees only a project sees that one's volumes, and those of its containers. */
 function volumesOf(call: DockerCall): DockerVolume[] {
@@ -38,6 +47,6 @@ function volumesOf(call: DockerCall): DockerVolume[] {
 }
 
 /** Docker's schema requires these fields, and generated clients reject a volume without them. */
-function volumeObject(volume: DockerVolume): object {
+export function volumeObject(volume: DockerVolume): object {
   return { ...inspectVolume(volume), Mountpoint: volume.path ?? "", Options: null };
 }

@@ -9,6 +9,7 @@ import { type DockerApi, describe, type Exchange, partsOf } from "../endpoints/d
 import { endpointFor } from "../endpoints/table.js";
 import type { Entry } from "../view/entries.js";
 import { ARCHIVE_ENDPOINTS } from "./archive.js";
+import { listBothVolumes, volumeEndpoint } from "./both-volumes.js";
 import { passToDocker, readDocker } from "./docker-engine.js";
 
 /** The containers of Flotilla that a socket shows. */
@@ -59,13 +60,13 @@ async function targetOf(
   const { path } = partsOf(request);
   if (path === "/_ping" || path.startsWith("/exec/")) return undefined;
   if (path === "/containers/json") return [listBoth(wrapper), ""];
+  if (path === "/volumes") return [listBothVolumes(wrapper), ""];
 
   const volume = /^\/volumes\/([^/]+)$/.exec(path)?.[1];
-  const isMoved = wrapper.names.some(
-    ({ kind, name, project }) =>
-      kind === "volume" && name === volume && wrapper.moved.includes(project),
-  );
-  if (isMoved) return undefined;
+  if (volume !== undefined && request.method === "GET") {
+    const endpoint = await volumeEndpoint(wrapper, volume, signal);
+    return endpoint === undefined ? "docker" : [endpoint, volume];
+  }
 
   const [, given, action] = /^\/containers\/\/?([^/]+)\/(.+)$/.exec(path) ?? [];
   if (given === undefined) return "docker";
