@@ -1,4 +1,3 @@
-import type { GitFollow } from "@flotilla/client";
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, ifNotFound } from "../../api/http.js";
@@ -7,6 +6,7 @@ import { Diff, TextFile } from "../../components/unit-file.js";
 import { hasRole, projects } from "../../state/cluster.js";
 import { changedFiles, type FileChange, filesOf, type ProjectFile } from "../../state/sources.js";
 import { useQuery } from "../../state/use-query.js";
+import { useGitFollow } from "./git.js";
 
 /** Returns the files of a revision or of the present state, or null if the cluster does not have them. */
 async function loadFiles(
@@ -22,8 +22,6 @@ async function loadFiles(
 
 interface FilesProps {
   readonly project: string;
-  /** Present if the project follows a Git repository. */
-  readonly followed: GitFollow | undefined;
 }
 
 /** The files that a project was deployed from. */
@@ -32,7 +30,8 @@ export function ProjectFiles(props: FilesProps): VNode {
   return <Empty>Only an admin can see the Compose file, because it may contain secrets.</Empty>;
 }
 
-function Files({ project, followed }: FilesProps): VNode {
+function Files({ project }: FilesProps): VNode {
+  const followed = useGitFollow(project).data;
   const { revision, source } = projects.value.find(({ name }) => name === project) ?? {};
   // The audit trail records each read, so the files are loaded once for each revision.
   const query = useQuery<ProjectFile[] | null>(

@@ -80,7 +80,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
           ),
           Logs: <Logs name={name} units={containers} />,
           Shell: <ShellTab units={containers} />,
-          ...(hasFiles && { Files: <ProjectFiles project={name} followed={git.data} /> }),
+          ...(hasFiles && { Files: <ProjectFiles project={name} /> }),
           Deployments: <Deployments project={name} query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
           Events: <EventTable events={events} filter />,
