@@ -209,23 +209,26 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a followed repository", () 
     await expect(tenant.git.resume("tenant")).rejects.toMatchObject(refused);
   });
 
-  it("is not completed with the files of a limited caller's up", async () => {
+  it("is completed with the files of an admin's up, and not with those of a limited caller's", async () => {
     const { api } = cluster;
     await follow("mixed", SITE);
     await settled(api, "mixed");
     const { api: tenant } = await clientOf("deploy", "mixed");
-    const cwd = writeFolder(join(cluster.root, "mixed"), {
-      "compose.yaml": JSON.stringify(SITE["compose.yaml"]),
-      "compose.override.yaml": "services: { web: { environment: [FROM=tenant] } }",
-      "html/index.html": "",
-    });
-    await deployProject(tenant, { name: "mixed", load: (one) => loadProject({ cwd, ...one }) });
-    const text = async () => JSON.stringify(await api.unit("mixed-web@1.service"));
-    expect(await text()).toContain("FROM=tenant");
+    const unit = async () => JSON.stringify(await api.unit("mixed-web@1.service"));
 
-    await api.git.resume("mixed");
-    expectFollow(await settled(api, "mixed"), { state: "current" });
-    expect(await text()).not.toContain("FROM=tenant");
+    for (const [name, client] of Object.entries({ admin: api, tenant })) {
+      const cwd = writeFolder(join(cluster.root, "mixed"), {
+        "compose.yaml": JSON.stringify(SITE["compose.yaml"]),
+        "compose.override.yaml": `services: { web: { environment: [FROM=${name}] } }`,
+        "html/index.html": "",
+      });
+      await deployProject(client, { name: "mixed", load: (one) => loadProject({ cwd, ...one }) });
+      expect(await unit()).toContain(`FROM=${name}`);
+
+      await api.git.resume("mixed");
+      expectFollow(await settled(api, "mixed"), { state: "current" });
+      expect(await unit()).toContain("FROM=admin");
+    }
   });
 
   it("is refused beyond the limit of its files", async () => {

@@ -20,7 +20,7 @@ export type Earlier = Pick<Job, "earlier" | "containerVariables" | "isSource" | 
 /** Returns the files that a commit is completed with: those that are kept, unless a user has deployed others since. */
 export async function readEarlier(
   project: string,
-  { since }: FollowRecord,
+  { since, isFolder }: FollowRecord,
   parts: EarlierParts,
   signal: AbortSignal,
 ): Promise<Earlier> {
@@ -32,11 +32,15 @@ export async function readEarlier(
 
   if (kept !== undefined) {
     const all = id === kept.source ? [] : (await revisions.history(project)).revisions;
-    const made = source ? all.find(({ spec }) => spec?.source?.id === id) : all.at(-1);
+    const made = isFolder
+      ? all.at(-1)
+      : all.findLast(
+          ({ cause, requested }) => cause === "up" && requested.statement?.source?.id === id,
+        );
     // A limited caller's files could name any file of the repository, or be deployed without a limit.
     const isReplaced = made?.cause === "up" && made.author !== AUTHOR && !made.requested.isLimited;
     if (!isReplaced) {
-      const from = source ? kept.source : id;
+      const from = isFolder ? id : kept.source;
       return { earlier: kept, source: from, isSource: false, isTakeover: false };
     }
   }
