@@ -17,6 +17,7 @@ import { obstacle } from "../src/features/standby/controller/observe.js";
 import { Binder } from "../src/features/volumes/controller/binder.js";
 import { chooseHome } from "../src/features/volumes/controller/homes.js";
 import { planMove } from "../src/features/volumes/controller/plan-move.js";
+import { replicaFindings } from "../src/features/volumes/replica-findings.js";
 import { unitHash } from "../src/state/writes/registry.js";
 import { startBackupState } from "./support/backup-state.js";
 import { digestOf } from "./support/image-state.js";
@@ -137,6 +138,20 @@ describe("the placement on a distant machine", () => {
     await put("imageCopy", `${digestOf("1")}/m2`, {});
     expect(catalog.replicas(digestOf("1"))).toEqual({ missing: 0, candidates: [] });
     expect(planMove(world, group, "m3", { isChosen: true })).toMatchObject({ to: "m3" });
+  });
+});
+
+describe("the doctor of one machine and a distant one", () => {
+  it("does not suggest spreading replicas", async () => {
+    const world = await startWorld();
+    for (const name of ["web@1", "web@2"]) {
+      await world.declare(name, `${CONTAINER}Volume=data:/data\nNetwork=none\n`);
+    }
+    await world.put("volume", "data", { id: COPY_ID, machine: "m1", machineName: "m1" });
+    expect(replicaFindings(world)).toMatchObject([{ code: "replicas-on-one-machine" }]);
+
+    await world.remove("machine", "m2");
+    expect(replicaFindings(world)).toEqual([]);
   });
 });
 

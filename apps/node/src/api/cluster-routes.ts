@@ -70,6 +70,7 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
           const outsideAddress = outsideAddressOf(view, id);
           const facts = {
             ...(architecture === undefined ? {} : { architecture }),
+            ...(value.distant && { distant: true as const }),
             ...(outsideAddress && { outsideAddress }),
             capabilities,
           };

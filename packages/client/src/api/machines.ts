@@ -9,6 +9,8 @@ export interface MachineInfo {
   readonly id: string;
   readonly name: string;
   readonly ip: string;
+  /** Present if NAT separates it from the cluster. It then gets only the units and data that ask for it. */
+  readonly distant?: true;
   /** The address at which clients reach a distant machine, whose `ip` only the cluster reaches. */
   readonly outsideAddress?: string;
   readonly metadata: Readonly<Record<string, string>>;
@@ -63,6 +65,8 @@ export interface DownMachine {
   readonly id: string;
   readonly name: string;
   readonly ip: string;
+  /** Present if NAT separates it from the cluster. */
+  readonly distant?: true;
   /** When the cluster noticed, in milliseconds since the epoch. Absent if that is unknown. */
   readonly since?: number;
 }

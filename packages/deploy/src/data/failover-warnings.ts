@@ -47,7 +47,8 @@ export async function failoverWarnings(
   return canMove ? [...ofStandbys, ...ofOthers] : ofStandbys;
 }
 
-/** A machine that is down counts, because it can return. */
+/** A machine that is down counts, because it can return. A distant one takes over no service. */
 async function hasSecondMachine(api: Client, { machines }: DataFacts): Promise<boolean> {
-  return machines.length > 1 || (await api.downMachines()).length > 0;
+  if (machines.filter(({ distant }) => !distant).length > 1) return true;
+  return (await api.downMachines()).some(({ distant }) => !distant);
 }

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import type { Client } from "@flotilla/client";
+import type { Client, MachineInfo } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -78,6 +78,11 @@ export async function planRunMounts(
   return { ...plan, volumes: [...others, ...plan.volumes] };
 }
 
+/** Tells whether a machine accepts a container that has not asked for it. */
+function acceptsAny({ availability, distant }: MachineInfo): boolean {
+  return availability === "active" && !distant;
+}
+
 /** Without a chosen machine, the container may run on any, so each must have the path. */
 async function refuseMissingOnMachines(
   api: Client,
@@ -86,8 +91,8 @@ async function refuseMissingOnMachines(
 ): Promise<void> {
   const paths = mounts.flatMap((one) => (one.kind === "host" && one.mustExist && one.source) || []);
   if (paths.length === 0) return;
-  const machines = (await api.machines()).filter(({ id, availability }) =>
-    chosen === undefined ? availability === "active" : id === chosen,
+  const machines = (await api.machines()).filter((machine) =>
+    chosen === undefined ? acceptsAny(machine) : machine.id === chosen,
   );
   for (const { id, name } of machines) {
     for (const path of paths) {
@@ -124,6 +129,6 @@ async function homeOf(api: Client, mounts: readonly RunMount[]): Promise<string 
   const count = (id: string): number =>
     (alike[0] ? alike : placed).filter(({ machine }) => machine === id).length;
   return machines
-    .filter(({ id, availability }) => availability === "active" && count(id) > 0)
+    .filter((machine) => acceptsAny(machine) && count(machine.id) > 0)
     .sort((a, b) => count(b.id) - count(a.id))[0]?.id;
 }

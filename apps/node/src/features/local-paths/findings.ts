@@ -3,6 +3,7 @@ import type { KnownFinding } from "@flotilla/client";
 import { shellWord } from "@flotilla/internal";
 import { labelOf } from "@flotilla/internal/node";
 import { parseUnitName } from "@flotilla/units";
+import { nearMachines } from "../../state/membership/distant.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { FeatureContext } from "../feature.js";
@@ -29,9 +30,9 @@ const FOLDER_TERMS: Terms = {
   deploy: "flotilla deploy on the folder",
 };
 
-/** Names the services that a path in place keeps on one machine, if the cluster has others. */
+/** Names the services that a path in place keeps on one machine, if the cluster has others for them. */
 export function tieFindings({ view, models }: FeatureContext): KnownFinding[] {
-  if (view.machines.size < 2) return [];
+  if (nearMachines(view).length < 2) return [];
   const findings = new Map<string, KnownFinding>();
   for (const machine of view.machines.keys()) {
     const machineName = nameOfMachine(view, machine);

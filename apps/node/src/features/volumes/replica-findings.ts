@@ -1,5 +1,6 @@
 import type { KnownFinding } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
+import { nearMachines } from "../../state/membership/distant.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
 import { isFromCompose } from "../../state/units/unit-models.js";
 import { allModels } from "./catalog.js";
@@ -9,7 +10,7 @@ import { usersByVolume } from "./placement.js";
 /** Finds the services whose replicas would all stop with one machine, because they share a volume. */
 export function replicaFindings(context: Pick<VolumeContext, "view" | "models">): KnownFinding[] {
   const { view } = context;
-  if (view.machines.size < 2) return [];
+  if (nearMachines(view).length < 2) return [];
   const runs = (unit: string): boolean =>
     view.desired.get(unit)?.value.state === "launched" && !staysFinished(runOf(view, unit));
   const replicas = allModels(context).filter((model) => runs(model.name.name) && maySpread(model));

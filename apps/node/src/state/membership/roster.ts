@@ -23,7 +23,13 @@ export function downMachines(view: ClusterView): DownMachine[] {
     if (known === undefined || member?.removed) continue;
     if (machines.has(id) || view.isUnreadable("machine", id)) continue;
     const since = listed?.downSince;
-    down.push({ id, name: known.name, ip: known.ip, ...(since !== undefined && { since }) });
+    down.push({
+      id,
+      name: known.name,
+      ip: known.ip,
+      ...(member?.distant && { distant: true }),
+      ...(since !== undefined && { since }),
+    });
   }
   return down.sort((a, b) => a.name.localeCompare(b.name));
 }

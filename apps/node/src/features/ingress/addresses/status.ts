@@ -1,5 +1,6 @@
 import type { IngressAddress, KnownFinding } from "@flotilla/client";
 import type { EventSources } from "../../../api/events/cluster-event.js";
+import { nearMachines } from "../../../state/membership/distant.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { candidatesOf, holderOf } from "./records.js";
@@ -59,7 +60,7 @@ export function addressFindings(view: ClusterView): KnownFinding[] {
           hint: "it is retried; to replace it, run flotilla ingress address add with another --command",
         });
       }
-      if (!hasSpare && view.machines.size > 1) {
+      if (!hasSpare && nearMachines(view).length > 1) {
         const what = `no machine is ready to take this floating address over from ${nameOf(holder)}`;
         findings.push({ severity: "warning", code: "ingress-address-no-spare", where, what, hint });
       }
