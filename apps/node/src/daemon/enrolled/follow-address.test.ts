@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { replacementFor } from "./follow-address.js";
+import { isAloneAtSite, replacementFor } from "./follow-address.js";
 
 it.each([
   ["192.168.1.20", "192.168.178.31", "192.168.178.31"],
@@ -10,4 +10,17 @@ it.each([
   ["100.101.102.103", "203.0.113.1", "127.0.0.1"],
 ])("replaces %s, given the default route's %s, with %s", (lost, routed, expected) => {
   expect(replacementFor(lost, routed)).toBe(expected);
+});
+
+it.each([
+  ["a rented server", { distant: { exposed: true } }, true],
+  ["a removed machine", { removed: true }, true],
+  ["a machine of its LAN", {}, false],
+])("with %s, decides whether a home server follows its address", (_, other, follows) => {
+  const members = new Map([
+    ["home", { value: {} }],
+    ["other", { value: other }],
+  ]);
+  expect(isAloneAtSite(members, "home")).toBe(follows);
+  expect(isAloneAtSite(members, "other")).toBe(false);
 });

@@ -3,6 +3,7 @@ import { isLoopback, parseAddress } from "../../address.js";
 import { readLastState } from "../../agent/offline/last-state.js";
 import type { Config } from "../../config/options.js";
 import { registryKeys } from "../../state/keys.js";
+import type { Records } from "../../state/records.js";
 import { hasAddress, routedAddress } from "../setup/network.js";
 import { readSavedSetup, type SavedSetup, writeSavedSetup } from "../setup/saved-setup.js";
 
@@ -21,6 +22,18 @@ export function replacementFor(lost: string, routed: string | undefined): string
   return routed !== undefined && !lost.includes(":") && [PRIVATE, SHARED].every(isAlike)
     ? routed
     : LOOPBACK;
+}
+
+/** The members of a cluster, by machine ID. */
+type Members = Iterable<readonly [string, { readonly value: Records["member"] }]>;
+
+/**
+ * Tells whether a machine is the cluster's only one, apart from distant ones. Those take over none of its
+ * units, so it must run them even if the distant machines lose it until they are added again.
+ */
+export function isAloneAtSite(members: Members, machineId: string): boolean {
+  const near = [...members].filter(([, { value }]) => !value.removed && !value.distant);
+  return near.length === 1 && near[0]?.[0] === machineId;
 }
 
 /** Returns undefined if the machine has the right address, or if a flag or a file has chosen it. */
@@ -57,11 +70,12 @@ export function hasMoved(config: Config): boolean {
  * Gives the only machine of a cluster the address that it has now, as after a new lease of DHCP. It
  * returns to the address of its set-up whenever it has that. Other machines would lose one that moved.
  */
-export async function followAddress(config: Config, log: Logger): Promise<void> {
+export async function followAddress(config: Config, machineId: string, log: Logger): Promise<void> {
   const directory = config["data-dir"];
   const saved = readSavedSetup(directory);
   const next = await nextAddress(config, saved);
-  if (saved === undefined || next === undefined || !(await wasAlone(config, log))) return;
+  if (saved === undefined || next === undefined) return;
+  if (!isAloneAtSite(await lastMembers(config, log), machineId)) return;
   const { currentAddress: _, ...setup } = saved;
   const isOriginal = next === setup.options["public-ip"];
   writeSavedSetup(directory, isOriginal ? setup : { ...setup, currentAddress: next });
@@ -69,11 +83,10 @@ export async function followAddress(config: Config, log: Logger): Promise<void> 
   log.warn({ from: config["public-ip"], to: next, hint }, "this machine has another address");
 }
 
-async function wasAlone(config: Config, log: Logger): Promise<boolean> {
+async function lastMembers(config: Config, log: Logger): Promise<Members> {
   const prefix = registryKeys(config["key-prefix"]).of("member", "");
   const records = (await readLastState(config["data-dir"], log)) ?? [];
-  const members = records.filter(
-    ({ key, value }) => key.startsWith(prefix) && !(value as { removed?: boolean }).removed,
-  );
-  return members.length === 1;
+  return records
+    .filter(({ key }) => key.startsWith(prefix))
+    .map(({ key, value }) => [key.slice(prefix.length), { value: value as Records["member"] }]);
 }

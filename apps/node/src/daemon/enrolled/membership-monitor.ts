@@ -14,7 +14,7 @@ import type { RunningNode } from "../running-node.js";
 import { checkBindable } from "../setup/network.js";
 import { adoptAccess } from "./adopt-access.js";
 import { checkIn } from "./check-in.js";
-import { hasBetterAddress } from "./follow-address.js";
+import { hasBetterAddress, isAloneAtSite } from "./follow-address.js";
 import { waitForOriginal } from "./original.js";
 import type { EnrolledOptions } from "./prepare-start.js";
 import { StoreSilence } from "./store-silence.js";
@@ -136,10 +136,8 @@ export class MembershipMonitor {
     if (this.node === undefined || performance.now() - this.#addressCheckedAt < ADDRESS_MS)
       return false;
     this.#addressCheckedAt = performance.now();
-    const members = [...this.node.view.records.member.values()].filter(
-      ({ value }) => !value.removed,
-    );
-    return members.length === 1 && (await hasBetterAddress(this.#config));
+    const isAlone = isAloneAtSite(this.node.view.records.member, this.#machineId);
+    return isAlone && (await hasBetterAddress(this.#config));
   }
 
   async #watchForOriginal(signal: AbortSignal): Promise<void> {

@@ -48,7 +48,7 @@ export async function prepareStart(
   const { read, log, signal } = options;
   const config = read();
   using directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
-  await followAddress(config, log);
+  await followAddress(config, directory.machineId, log);
   await underlay.sync();
   await checkOwnAddress(options.enrollment, read()).catch((error: unknown) => {
     // A distant machine has its address only on the underlay.
