@@ -25,6 +25,13 @@ it.runIf(canRunSystemdServer)(
     const refusal = (user: string, script: string) => server.fails(asCron(user, script));
     await server.sh(installPackage(1, "/usr/bin/docker"));
     const oldId = await server.sh("docker ps -qf name=shop-db");
+    await server.sh(
+      "docker create --name ci -v /usr/bin/docker:/bin/docker localhost:5000/notes true",
+    );
+    expect(await server.fails(migrate("from-docker", "shop"))).toContain(
+      "ci mounts /usr/bin/docker",
+    );
+    await server.sh("docker rm ci");
     await server.sh(migrate("from-docker", "shop", "wiki"));
     await server.sh("flotilla docker exec shop-db sh -c 'echo new >/db/rows'");
 

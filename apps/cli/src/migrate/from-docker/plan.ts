@@ -7,6 +7,8 @@ import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer, DockerNetwork, DockerVolume } from "../docker/types.js";
+import { findBrokenMounts } from "../guard/mounts.js";
+import { wrappablePaths } from "../guard/projects.js";
 import { guardRows } from "../guard/rows.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
@@ -25,6 +27,7 @@ import { bridgeLimits } from "../plan/port-addresses.js";
 import {
   type Plan,
   type Row,
+  refusal,
   refusalOfError,
   refusedIn,
   rowOfRemark,
@@ -125,8 +128,12 @@ async function examineTogether(
   const data = await planVolumes(session, "from-docker", pairs, projects, arrivedVolumes);
   const software = await planImages(session, pairs);
   const adopted = pairs.filter(({ container }) => session.docker.adopted.has(container.Id));
+  const brokenMounts = await findBrokenMounts(await wrappablePaths(session), inventory.all);
   const findings = [
     ...rows,
+    ...brokenMounts.flatMap(({ text, hint }) =>
+      projects.map(({ name }) => refusal(name, text, hint)),
+    ),
     ...(await rerunRefusals(adopted)),
     ...planNetworks(projectsOf(candidates), facts).rows,
     ...[...data.remarks, ...software.remarks].map(rowOfRemark),

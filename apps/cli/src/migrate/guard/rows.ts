@@ -10,6 +10,7 @@ import { isOneOff } from "../plan/inventory.js";
 import type { SavedNetwork } from "../plan/networks.js";
 import { note, type Row, someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
+import { findBrokenMounts } from "./mounts.js";
 import { escapesBlocks } from "./old-containers.js";
 import { wrappablePaths } from "./projects.js";
 import { dockerUsers } from "./users.js";
@@ -35,7 +36,10 @@ export async function guardRows(
     } else rows.push(await wrapperRow(path));
   }
 
-  if (wrappable.length > 0) rows.push(...(await accessRows(session)), ...mountRows(wrappable, all));
+  if (wrappable.length > 0) rows.push(...(await accessRows(session)));
+  // The plan of a move has refused these. That of a repair cannot.
+  for (const { text, hint } of await findBrokenMounts(wrappable, all))
+    rows.push(note(SUBJECT, text, hint));
 
   const names = networks.map(({ network }) => network.Name);
   if (names.length > 0) {
@@ -75,16 +79,6 @@ async function accessRows({ api, docker }: Session): Promise<Row[]> {
     rows.push(note(SUBJECT, limit, hint));
   }
   return rows;
-}
-
-/** A container that mounts a wrapper lacks the program beside it. */
-function mountRows(wrapped: readonly string[], all: readonly DockerContainer[]): Row[] {
-  return all.flatMap((container) =>
-    container.Mounts.filter(({ Source }) => wrapped.includes(Source)).map(({ Source }) => {
-      const text = `${nameOf(container)} mounts ${Source}, and from its next start gets the guard's script, which cannot run there`;
-      return note(SUBJECT, text, `mount ${originalOf(Source)} instead`);
-    }),
-  );
 }
 
 function unwrappedRow(reason: string): Row {
