@@ -54,6 +54,8 @@ export const CAPABILITIES = {
   "outdated-copies": "nothing",
   /** Runs pods. */
   pods: "units",
+  /** Runs a service's `pre_start` hooks again whenever it starts anew. */
+  "pre-start": "nothing",
   /** As the leader, creates and removes the machines of pools. */
   pools: "records",
   /** As a manager, accepts `atomic` and `provenance`. As the leader, it undoes an atomic `up`. */

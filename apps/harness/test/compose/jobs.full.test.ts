@@ -49,6 +49,11 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     await expectRuns("W");
     await shop.ok("restart", "web");
     await expectRuns("W");
+    expect((await cluster.flotilla("compose", "-p", "shop", "restart")).code).toBe(0);
+    await expectRuns("W");
+    await shop.ok("stop");
+    await shop.ok("start");
+    await expectRuns("abW");
 
     // No hook inherits this key.
     write({ tty: true });
@@ -66,6 +71,16 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
     await expectRuns("acW");
     await shop.ok("up", "--scale", "web=2");
     await expectRuns("W");
+
+    // The service has stopped for the hook that fails, and the next attempt brings it back.
+    await shop.ok("up");
+    hooks[1] = sh("exit 3");
+    write({ tty: true });
+    expect((await shop.run("up")).code).toBe(1);
+    hooks[1] = sh("true");
+    write({ tty: true });
+    await shop.ok("up");
+    await shop.ok("exec", "web", "true");
   });
 
   it("starts no service whose hook has failed", async () => {

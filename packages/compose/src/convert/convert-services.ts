@@ -187,7 +187,8 @@ function writeDescription(context: ServiceContext): void {
 }
 
 /** Writes the keys that make a unit a part of its service. */
-function writeMembership({ project, name, unit }: ServiceContext): void {
+function writeMembership({ project, name, service, unit }: ServiceContext): void {
   unit.plain("X-Compose.Project", project.name, []);
   unit.plain("X-Compose.Service", name, []);
+  if (service.hook) unit.plain("X-Compose.PreStartOf", service.hook.service, []);
 }

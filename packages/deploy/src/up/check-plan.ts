@@ -1,7 +1,8 @@
 import type { Consequence } from "@flotilla/client";
-import { consequence, harmless } from "@flotilla/client/internal";
+import { consequence, harmless, managerWithout } from "@flotilla/client/internal";
 import type { Notice } from "@flotilla/compose/convert";
 import type { DeployContext, UpContext } from "../context.js";
+import { DeployError } from "../errors.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf, withPodMembers } from "../project/pods.js";
 import { findHiddenVariables, hiddenSettings } from "./hidden-variables.js";
@@ -22,6 +23,7 @@ export async function checkPlan(
   settings: UpSettings,
 ): Promise<Consequence[]> {
   if (settings.keepsSettings) await requireOnlyAdditions(context.api, plan);
+  requirePreStart(read);
   const consequences = [...(plan.consequences ?? [])];
   const { project, services, data, stored, machines, images, snapshot } = read;
   const { notices } = data.conversion;
@@ -56,6 +58,15 @@ export async function checkPlan(
     context.warn({ code: "orphans", message: harmless(message) });
   }
   return consequences;
+}
+
+/** Throws if a manager would start a new version of a service without its `pre_start` hooks. */
+function requirePreStart({ project, services, machines }: ReadProject): void {
+  const [hook] = services.flatMap(({ service }) => project.services[service]?.hook ?? []);
+  const outdated = hook && managerWithout(machines, "pre-start");
+  if (hook === undefined || outdated === undefined) return;
+  const message = `cannot run the pre_start hooks of ${hook.service}: ${outdated.name} runs an earlier release`;
+  throw new DeployError("unsupported", message, { hint: "update flotillad on the managers" });
 }
 
 /** Returns the restrictions of a file that do not apply. Only a project that is not deployed opens anything by that. */

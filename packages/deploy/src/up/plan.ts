@@ -11,7 +11,6 @@ import { planImages } from "../images/plan-images.js";
 import { deploymentsOf } from "../project/pods.js";
 import { checkConfinement } from "./confinement.js";
 import { asDeployed } from "./copy.js";
-import { withDueHooks } from "./pre-start.js";
 import type { ProjectPlan } from "./project-plan.js";
 import type { ReadProject } from "./read-project.js";
 import { upRequest } from "./request.js";
@@ -36,8 +35,9 @@ export async function planUp(
   settings: UpSettings,
 ): Promise<PlannedUp> {
   const { api } = context;
+  const request = upRequest(converted, settings);
   const [planning, access] = await Promise.allSettled([
-    planRequest(api, converted, settings),
+    api.deployments.plan(converted.project.name, request),
     checkAccess(api, converted),
   ]);
   if (planning.status === "rejected") {
@@ -46,7 +46,7 @@ export async function planUp(
     throw explainScaleError(planning.reason, settings);
   }
 
-  const { request, changes } = planning.value;
+  const changes = planning.value;
   let read = converted;
   let isLimited: boolean;
   if (changes.copy) {
@@ -61,19 +61,6 @@ export async function planUp(
   for (const message of changes.warnings) context.warn({ code: "cluster", message });
   const plan = projectPlan(read, changes, settings);
   return { read, request, plan, isSettled: changes.settled, isLimited };
-}
-
-/** Has the cluster plan the request. Only its plan shows which hooks are due, so those need a second one. */
-async function planRequest(
-  api: Client,
-  read: ReadProject,
-  settings: UpSettings,
-): Promise<{ readonly request: UpRequest; readonly changes: DeploymentPlan }> {
-  const first = upRequest(read, settings);
-  const changes = await api.deployments.plan(read.project.name, first);
-  const request = withDueHooks(first, changes, read);
-  if (request === undefined) return { request: first, changes };
-  return { request, changes: await api.deployments.plan(read.project.name, request) };
 }
 
 /** Adds the client's part to the cluster's plan: images, uploads and local paths. */

@@ -13,6 +13,8 @@ export interface ComposeSection {
   readonly autoUpdate: string | undefined;
   /** The access to Docker's socket that it asks for. */
   readonly dockerApi: string | undefined;
+  /** The service that has it as a `pre_start` hook. */
+  readonly preStartOf: string | undefined;
   readonly tty: boolean;
 }
 
@@ -36,6 +38,7 @@ export function readComposeSection(file: UnitFile): ComposeSection | undefined {
     home: last("Home"),
     autoUpdate: last("AutoUpdate"),
     dockerApi: last("DockerApi"),
+    preStartOf: last("PreStartOf"),
     tty: file.values("X-Compose", "Tty").includes("true"),
   };
 }

@@ -17,13 +17,12 @@ import { refuseForbiddenJobs } from "./run-jobs.js";
 export async function readSelection(
   invocation: Invocation,
   names: readonly string[],
-  scopeOfFile: (file: Project) => CommandScope = scopeOf,
 ): Promise<ServiceSelection> {
   if (names.length === 0 && isForwarded(invocation.environment) && hasOnlyName(invocation)) {
     return { scope: { active: await allServices(invocation, await projectNameOf(invocation)) } };
   }
   const file = await selectingFile(invocation, names);
-  const scope = file ? scopeOfFile(file) : scopeWithoutFile(invocation);
+  const scope = file ? scopeOf(file) : scopeWithoutFile(invocation);
   return { ...(names.length > 0 && { services: names }), scope };
 }
 
@@ -33,7 +32,7 @@ export async function readRestartSelection(
   names: readonly string[],
 ): Promise<ServiceSelection> {
   const { command, environment } = invocation;
-  const selection = await readSelection(invocation, names, scopeWithoutHooks);
+  const selection = await readSelection(invocation, names);
   const { active } = selection.scope ?? {};
   if (names.length === 0 || active === undefined) return selection;
   // A service of another profile may lack its `env_file`.
@@ -60,14 +59,6 @@ export async function readRestartSelection(
 /** Returns the active and the inactive services of a file. */
 export function scopeOf(file: Project | undefined): CommandScope {
   return file ? { active: Object.keys(file.services), inactive: file.disabledServices } : {};
-}
-
-/** As under Docker Compose, a restart runs no `pre_start` hook. */
-function scopeWithoutHooks({ services, disabledServices }: Project): CommandScope {
-  const names = Object.keys(services);
-  const hooks = names.filter((name) => services[name]?.hook);
-  const active = names.filter((name) => !hooks.includes(name));
-  return { active, inactive: [...disabledServices, ...hooks] };
 }
 
 /** Returns the profiles that `--profile` or the shell's `COMPOSE_PROFILES` name, if either is set. */

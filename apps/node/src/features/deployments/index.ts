@@ -254,7 +254,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     ],
     capabilities: context.member.isWorker
       ? []
-      : ["kept-settings", "forced-reverts", "releases", "deployed-revisions"],
+      : ["kept-settings", "forced-reverts", "releases", "deployed-revisions", "pre-start"],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),
     }),

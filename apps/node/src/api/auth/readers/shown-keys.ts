@@ -35,7 +35,7 @@ const KEYS_BY_SECTION: Readonly<Record<string, string>> = {
   "X-Flotilla-Pins": "Pin",
   "X-Health": "Failures Interval ReadyTCP Start StartTCP TCP Timeout",
   "X-Compose": `AutoUpdate Cgroup Device DeviceRule DockerApi Follow Format Home Pid Populate
-    Privileged Project Service StdinOpen Tty`,
+    PreStartOf Privileged Project Service StdinOpen Tty`,
   "X-Folder": "Bind EnvFileEdited File Home Job Mounted Name Origin SharedVolume Template Tree",
 };
 

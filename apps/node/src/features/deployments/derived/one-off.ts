@@ -30,7 +30,7 @@ const OF_REPLICAS: Readonly<Record<string, RegExp>> = {
   Install: /./,
   Container: /^(Pod|ExitPolicy|ContainerName|Health.*)$/,
   Service: /^(Type|Restart.*)$/,
-  "X-Compose": /^(Project|Service|AutoUpdate|PostStart|PreStop|Tty|StdinOpen)$/,
+  "X-Compose": /^(Project|Service|AutoUpdate|PostStart|PreStartOf|PreStop|Tty|StdinOpen)$/,
   "X-Fleet": /^(Global|Conflicts)$/,
   "X-Flotilla": /^(WaitFor|Spread|Rebalance|Sticky|Autoscale.*)$/,
 };

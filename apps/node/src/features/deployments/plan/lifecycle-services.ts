@@ -1,5 +1,6 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { hasLiveContainer, hookedService } from "./pre-start.js";
 import type { PlannedRun } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 import {
@@ -19,6 +20,8 @@ export interface Service {
   readonly timer: ProjectUnit | undefined;
   /** The request names it, or some of its containers. */
   readonly isNamed: boolean;
+  /** It is a `pre_start` hook of a service that has no running container. */
+  readonly isDueHook: boolean;
   /** Its start lasts until it is healthy or has completed. */
   readonly isAwaited: boolean;
   /** The request names containers, as `docker restart` does, which returns once they have started. */
@@ -71,6 +74,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
       containers: own.filter(({ role }) => role === "container"),
       timer: own.find(({ role }) => role === "timer"),
       isNamed: request.units !== undefined || (isListed && request.asDependencies === undefined),
+      isDueHook: !resumes && own.some((unit) => isDueHook(unit, state)),
       isAwaited: request.asDependencies?.awaited.includes(name) === true,
       isBrief: request.units !== undefined,
       needs: [],
@@ -85,10 +89,20 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
   return services;
 }
 
-/** Tells whether a `start` or `restart` leaves a unit on demand alone, because it does not name it. */
+function isDueHook(unit: ProjectUnit, state: ProjectState): boolean {
+  const service = hookedService(unit);
+  return service !== undefined && !hasLiveContainer(service, state);
+}
+
+/**
+ * Tells whether a `start` or `restart` leaves a unit on demand alone, because it does not name it. As under
+ * Docker Compose, a `restart` also repeats no `pre_start` hook.
+ */
 function staysIdle(unit: ProjectUnit, request: LifecycleRequest, state: ProjectState): boolean {
   const isNamed = request.units !== undefined || request.services?.includes(unit.service);
-  return request.action !== "stop" && !isNamed && isDeployedOnDemand(unit, state);
+  if (request.action === "stop" || isNamed) return false;
+  const isCompletedHook = hookedService(unit) !== undefined && isCompleted(unit);
+  return isDeployedOnDemand(unit, state) || (request.action === "restart" && isCompletedHook);
 }
 
 /** Tells whether a `restart` leaves out a dependency of the service that has these units. */

@@ -35,16 +35,16 @@ export function stopSteps(
 
 /**
  * Returns the steps that start a service, or resume its schedule. A completed job runs again only
- * if it is named.
+ * if it is named, or is a due hook.
  */
 export function startSteps(builder: ProgramBuilder, service: Service, state: ProjectState): Step[] {
-  const { containers, timer, isNamed } = service;
+  const { containers, timer, isNamed, isDueHook } = service;
   if (timer !== undefined) return resumeSteps(builder, timer);
   // A container that an earlier command has left waiting is awaited again.
   const isDue = (unit: ProjectUnit): boolean =>
     isDown(unit) ||
     hasStatus(unit, "stopping", "pending", "unplaced") ||
-    (isNamed && isCompleted(unit));
+    ((isNamed || isDueHook) && isCompleted(unit));
   const steps = launchSteps(builder, service, containers.filter(isDue), state);
 
   const isReady = (unit: ProjectUnit): boolean =>

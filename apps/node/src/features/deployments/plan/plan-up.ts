@@ -9,6 +9,7 @@ import { withJobData } from "./job-data.js";
 import { isTimer, namesOf } from "./names.js";
 import { addRemovals, withPodContainers } from "./plan-removal.js";
 import { keepingStopped, refuseLostPodMembers, selectWithPodMembers } from "./pod-members.js";
+import { hookedService, NO_PRE_START, planPreStart } from "./pre-start.js";
 import type { Program } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
@@ -96,13 +97,24 @@ export function planUp(target: Target, present: ProjectState): Program {
   const disabled = target.isDerived ? [] : findDisabled(services, order, present);
   const enabled = target.isDerived ? [] : findEnabled(services, present);
   const retired = unitsOf(retire);
-  const retirement = new Retirement({ retired, disabled, enabled, regrouped }, present);
+
+  // Find the `pre_start` hooks that are due.
+  const options = { ...target, inactive };
+  const hasHooks = target.until !== "created" && services.some(hookedService);
+  const { due, interrupted } = hasHooks
+    ? planPreStart(compareServices(services, options, present, [...orphans, ...regrouped]), present)
+    : NO_PRE_START;
+  const withHooks = services.map((wanted) =>
+    due.includes(wanted.service) ? { ...wanted, rerun: true } : wanted,
+  );
 
   // Decide what happens to each service.
+  const ending = { retired, disabled, enabled, regrouped, interrupted };
+  const retirement = new Retirement(ending, present);
   const state = retirement.stateAfterStop();
   const destroyedNames = namesOf([...orphans, ...regrouped]);
   const destroyed = state.units.filter(({ name }) => destroyedNames.includes(name));
-  const changes = compareServices(services, { ...target, inactive }, state, destroyed);
+  const changes = compareServices(withHooks, options, state, destroyed);
   const stranded = findStranded(changes, state);
   const strandedUnits = stranded.map(({ unit }) => unit);
   const stoppedJobs = target.isDerived ? [] : findStoppedJobs(services, state);

@@ -21,6 +21,8 @@ export interface Ending {
   readonly enabled: readonly ProjectUnit[];
   /** They stop later, when they join or leave a pod. */
   readonly regrouped: readonly ProjectUnit[];
+  /** They start again after their `pre_start` hooks. As under Docker Compose, a failure leaves them down. */
+  readonly interrupted: readonly ProjectUnit[];
 }
 
 /** Returns the launched units that are wanted only on demand. A service that is kept as it is has none. */
@@ -55,14 +57,16 @@ export function findEnabled(services: readonly Wanted[], state: ProjectState): P
  */
 export class Retirement {
   readonly #disabled: readonly ProjectUnit[];
+  readonly #interrupted: readonly ProjectUnit[];
   readonly #stopped: readonly ProjectUnit[];
   readonly #state: ProjectState;
 
-  constructor({ retired, disabled, enabled, regrouped }: Ending, state: ProjectState) {
+  constructor({ retired, disabled, enabled, regrouped, interrupted }: Ending, state: ProjectState) {
     this.#disabled = disabled;
+    this.#interrupted = interrupted;
     this.#state = state;
     this.#stopped = withDependants(
-      [...retired, ...disabled, ...enabled, ...regrouped],
+      [...retired, ...disabled, ...enabled, ...regrouped, ...interrupted],
       state,
     ).filter((unit) => unit.desired === "launched" && !regrouped.includes(unit));
   }
@@ -94,7 +98,9 @@ export class Retirement {
 
   /** Adds the task that undoes these changes if any task since `stopTask` fails, and a running unit has stopped. */
   addReturn(builder: ProgramBuilder, stopTask: number, changes: readonly ServiceChange[]): void {
-    const hasStoppedWork = this.#stopped.some((unit) => unit.role !== "timer" && isLive(unit));
+    const hasStoppedWork = this.#stopped
+      .filter((unit) => !this.#interrupted.includes(unit))
+      .some((unit) => unit.role !== "timer" && isLive(unit));
     if (!hasStoppedWork || changes.some(({ wanted }) => !wanted.update.revert)) return;
 
     const watched = builder.afterAll().slice(stopTask);

@@ -2,6 +2,7 @@ import { repin } from "@flotilla/units/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../../images/index.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
+import { hookedService } from "../plan/pre-start.js";
 import type { DefinedService } from "../plan/request.js";
 import { declaredService } from "../rollback/declared-service.js";
 import { groupsOf, type Member, membersOf } from "./members.js";
@@ -13,7 +14,7 @@ export interface UpdateServices {
   readonly updated: DefinedService[];
   /** The stopped ones that use the tags. With their new files, a later start runs no old code on migrated data. */
   readonly resting: DefinedService[];
-  /** Those that `depends_on` or Requires= restarts with them. They keep their files. */
+  /** Those that `depends_on` or Requires= restarts with them, and all their `pre_start` hooks. They keep their files. */
   readonly dependants: DefinedService[];
   /** The services that stay stopped, even if their pod is deployed. */
   readonly inactive: string[];
@@ -47,7 +48,8 @@ export function servicesToUpdate(
     for (const other of groupsOf(running)) {
       const { restartsAfter = [] } = settings[other.name] ?? {};
       const restarts = restartsAfter.some((name) => names.includes(name));
-      if (restarts || stopsWith(other, group)) affected.add(other);
+      const isHook = names.includes(hookedService(other) ?? "");
+      if (restarts || isHook || stopsWith(other, group)) affected.add(other);
     }
   }
 

@@ -302,7 +302,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
     "Failures HTTP Interval ReadyHTTP ReadyTCP Start StartHTTP StartTCP TCP Timeout",
   ),
   "X-Compose": {
-    ...all(any, "AutoUpdate Format Home Service StdinOpen Tty"),
+    ...all(any, "AutoUpdate Format Home PreStartOf Service StdinOpen Tty"),
     ...all(hook, "PostStart PreStop"),
     DockerApi: only(/^(?:read|control)$/, "the machine's Docker cannot be used"),
     Project: ownName,
