@@ -4,6 +4,7 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
   "abandoned-data": "loses-data",
+  "backup-access": "opens-access",
   "checkpoint-limit": "loses-data",
   crashing: "leaves-undone",
   "data-in-docker": "loses-data",

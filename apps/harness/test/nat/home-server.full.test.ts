@@ -146,7 +146,8 @@ describe.runIf(canRunServers)("a home and a rented server", { timeout: 900_000 *
     await home.sh('cd; ssh-keyscan "$1" >known-hosts; echo secret >password', storage.ip);
     const repository = `sftp:root@${storage.ip}:/srv/backups`;
     const login = ["--ssh-key", servers.key, "--known-hosts", "known-hosts"];
-    await shell.ok("backup", "configure", repository, "--password-file=password", ...login);
+    const options = ["--password-file=password", "--accept=backup-access:rented", ...login];
+    await shell.ok("backup", "configure", repository, ...options);
     await shell.ok("backup", "run");
     const status = await shell.ok("backup", "status");
     expect(status).toMatch(/^blog_www\s+home\s.* ago/m);

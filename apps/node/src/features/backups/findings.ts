@@ -19,6 +19,7 @@ import {
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
+import { mayHoldCredentials, trustHint } from "./exposed-machines.js";
 import { isUploadCopy } from "./upload-copies.js";
 
 /** Finds failed, partial and overdue backups. A cause that affects the whole backup is reported once. */
@@ -100,7 +101,8 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     } else if (error !== undefined) {
       if (error === state?.error) continue;
       const what = `its backup failed: ${error}; ${age(result)}`;
-      const hint = result?.lostMounts ? lostMountsHint(name) : RETRY_HINT;
+      const retry = result?.lostMounts ? lostMountsHint(name) : RETRY_HINT;
+      const hint = mayHoldCredentials(view, item.machine) ? retry : trustHint(machineName);
       findings.push({ ...place, code: "backup-partial", what, hint });
     } else if (result && !result.missing && !isLate && isOverdue(schedule, since, result, now)) {
       const what = `its backup is overdue; ${age(result)}`;

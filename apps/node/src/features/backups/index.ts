@@ -18,6 +18,7 @@ import { itemsVersion, recordItems } from "./controller/record-items.js";
 import { backupAdvice } from "./controller/restore-advice.js";
 import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
+import { mayHoldCredentials } from "./exposed-machines.js";
 import { backupFindings } from "./findings.js";
 import { startTasks } from "./machine/tasks.js";
 import { BACKUP_KINDS } from "./records.js";
@@ -86,6 +87,8 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
   const credentialsOf = (machine: string): string[] =>
     [...view.records.backupOperation.values()]
       .filter(({ value }) => value.machines.includes(machine))
+      // `configure` stores its new credentials only after its machines were accepted.
+      .filter(({ value }) => value.type === "configure" || mayHoldCredentials(view, machine))
       .map(({ value }) => credentialsId(value.credentials, "machine"));
   return {
     contributions: [SECRET_CONSUMERS.contribute(credentialsOf)],

@@ -33,6 +33,8 @@ const settings = fields({
   since: v.number(),
   /** The machines on which the location was a network file system when it was configured. */
   remoteOn: v.exactOptional(v.array(v.string())),
+  /** The exposed machines that an admin has let have the credentials of this repository. */
+  trusted: v.exactOptional(v.array(v.string())),
 });
 
 const restores = fields({

@@ -10,6 +10,7 @@ import type { Report } from "../../../api/job-stream.js";
 import { backgroundTask } from "../../../background-task.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
+import { isExposed } from "../../../state/membership/distant.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
 import { readOrRefuse } from "../../../state/view/unreadable.js";
@@ -24,7 +25,8 @@ import {
   readAccess,
   workDirectory,
 } from "../credentials.js";
-import { changedExclusions } from "../exclusions.js";
+import { changedExclusions, excludedNames } from "../exclusions.js";
+import { acceptedByName, accessConsequences, exposedItems } from "../exposed-machines.js";
 import { CLUSTER, listItems } from "../items.js";
 import { isOnMachine } from "../location.js";
 import { repositoryId, requireCapable } from "../machine/tasks.js";
@@ -62,9 +64,11 @@ export async function configure(
   const { view, keys, operations, secrets, store, log } = director;
   refuseInTrial(view);
   await noteRestore(director);
-  const holders = listItems(director).flatMap(({ machine, method }) =>
-    method === "none" ? [] : machine,
+  const exposed = exposedItems(director, changedExclusions(excludedNames(view), request));
+  const others = listItems(director).filter(
+    ({ machine, method }) => method !== "none" && !isExposed(view, machine),
   );
+  const holders = [...others, ...exposed].map(({ machine }) => machine);
   const machines = [...new Set([...holders, ...view.records.secretManager.keys()])];
   const credentials = newId();
   const intent = { type: "configure", credentials, machines, results: [] };
@@ -79,10 +83,17 @@ export async function configure(
     const repository = changedRepository(known, request.repository);
 
     const { id, owner, machine } = await prepare(director, repository, operation);
-    if (stored?.repositoryId === id) {
-      const change = { before: stored, keep };
-      refuseUnaccepted(await shorterRetention(director, owner, change, operation), request);
-    }
+    const kept = stored?.repositoryId === id ? stored : undefined;
+    const expiring = kept
+      ? await shorterRetention(director, owner, { before: kept, keep }, operation)
+      : [];
+    const untrusted = exposed.filter((item) => !kept?.trusted?.includes(item.machine));
+    refuseUnaccepted([...expiring, ...accessConsequences(untrusted)], request);
+    const trusted = new Set([
+      ...(kept?.trusted ?? []),
+      ...untrusted.map((item) => item.machine),
+      ...acceptedByName(view, request),
+    ]);
     try {
       for (const [holder, access] of [
         ["owner", owner],
@@ -106,6 +117,7 @@ export async function configure(
         keep,
         exclude,
         remoteOn,
+        ...(trusted.size > 0 && { trusted: [...trusted] }),
       };
       for (const one of new Set(holders.length > 0 ? holders : machines)) {
         if (!isOnMachine(view, settings, one)) continue;

@@ -8,6 +8,7 @@ import { conflict, findVolume, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { excludedNames } from "../exclusions.js";
+import { requireTrusted } from "../exposed-machines.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
 import type { ExpectedDisks } from "../lost-mounts.js";
@@ -101,6 +102,7 @@ export function planRestore<S extends Source>(
       const message = `${nameOfMachine(view, machine)} has other data at ${name}`;
       throw conflict(message, "choose another machine with --machine");
     }
+    requireTrusted(known.view, machine);
     requireCapable(known, machine);
     const owner = item?.owner && { owner: item.owner };
     const isPart = named !== undefined && (!!named.only || splitName(named.name)[1] !== "");

@@ -4,6 +4,7 @@ import { CLAIM_WAIT_MS } from "../../../state/data/overlap.js";
 import { waitUntil } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import { errorText } from "../context.js";
+import { requireTrusted } from "../exposed-machines.js";
 import { mayStop, queuesOf } from "../groups.js";
 import { type Item, listItems } from "../items.js";
 import { type Drafts, type ItemOutcome, RESUMED, type SaveTask } from "../machine/save-task.js";
@@ -93,6 +94,7 @@ class GroupSaver {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       await this.#untilFree(planned, awaited, budget);
       const group = this.#refreshed(planned);
+      requireTrusted(this.#director.view, group[0]!.machine);
       requireCapable(this.#director, group[0]!.machine);
       using _slot = await this.#slots.take(group[0]!.machine);
       const result = await this.#attempt(group);
