@@ -19,6 +19,7 @@ const LIMITED: AccessPolicy = {
   mayRead: (range) => within("own")(range) || within("shared")(range),
   mayPut: (key) => key.startsWith("own/"),
   mayDelete: within("own"),
+  mayCompareRevisions: within("other"),
   masked: ["shared/masked"],
 };
 const LOCKED_OUT: AccessPolicy = { ...LIMITED, reason: "locked out", features: [] };
@@ -68,6 +69,16 @@ const post = (path: string, body: object) =>
   fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
 
 describe("a limited connection", () => {
+  it("compares the revision of a key whose value it may not read", async () => {
+    const isCreated = (key: string) =>
+      kv.txn({
+        compare: [{ key: bytes(key), target: "mod", result: "greater", revision: 0 }],
+        success: [],
+      });
+    expect(await isCreated("other/key")).toMatchObject({ succeeded: true });
+    await expect(isCreated("third/key")).rejects.toMatchObject(DENIED);
+  });
+
   it.each<[string, () => Promise<unknown>]>([
     ["a foreign key", () => kv.get("other/key")],
     ["a range that reaches past its keys", () => kv.range("own/", { rangeEnd: "p" })],

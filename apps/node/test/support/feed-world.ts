@@ -77,7 +77,7 @@ export async function feedWorld() {
   }
 
   /** A manager with `isOld` has no such route until `upgrade`. */
-  async function addManager({ isOld = false, viewOptions = {} } = {}) {
+  async function addManager({ isOld = false, viewOptions = {}, apiOptions = {} } = {}) {
     const view = await startView(viewOptions);
     const router = new Router();
     const state = { hasStore: true };
@@ -85,7 +85,7 @@ export async function feedWorld() {
     const server = new FeedServer({ ...source, hasStore: () => state.hasStore });
     const upgrade = () => server.addRoute(router);
     if (!isOld) upgrade();
-    const api = await serve(router);
+    const api = await serve(router, apiOptions);
     const id = `manager${managers.length}`;
     managers.push({ id, url: api.url });
     return { id, view, api, state, upgrade };

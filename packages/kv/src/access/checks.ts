@@ -70,7 +70,10 @@ export function allowDelete(policy: AccessPolicy, request: DeleteRangeRequest): 
 
 /** Checks every comparison and operation of a transaction, in both branches and at any depth. */
 export function allowTxn(policy: AccessPolicy, request: TxnRequest, leaseKeys: LeaseKeys): void {
-  for (const { key, rangeEnd } of request.compare) allowUnmasked(policy, key, rangeEnd);
+  for (const { key, rangeEnd, target } of request.compare) {
+    if (target !== "value" && policy.mayCompareRevisions?.(toRange(key, rangeEnd))) continue;
+    allowUnmasked(policy, key, rangeEnd);
+  }
   for (const op of [...request.success, ...request.failure]) {
     if (op.type === "range") allowUnmasked(policy, op.request.key, op.request.rangeEnd);
     else if (op.type === "put") allowPut(policy, op.request, leaseKeys);

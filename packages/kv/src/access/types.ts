@@ -83,6 +83,8 @@ export interface AccessPolicy {
   mayRead(range: KeyRange): boolean;
   mayPut(key: string, value: Uint8Array): boolean;
   mayDelete(range: KeyRange): boolean;
+  /** Further ranges whose revisions, versions and leases a transaction may compare. Their values stay closed. */
+  mayCompareRevisions?(range: KeyRange): boolean;
   /** Keys inside readable ranges whose values read as empty. They cannot be compared or sorted by. */
   readonly masked?: readonly string[];
   /** Only this policy limits the connection: etcd's users and roles do not apply to it. */

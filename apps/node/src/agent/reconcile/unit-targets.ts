@@ -1,3 +1,4 @@
+import { hasHiddenValues } from "@flotilla/client/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { isTrial } from "../../state/membership/trial.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
@@ -41,6 +42,8 @@ export function unitTargets(
     if (unreadableOfUnit(view, name) !== undefined || isLeftOver(file.content, view)) continue;
     if (model.fleet.global && !globals.has(name)) continue;
     const { hash, content } = file;
+    // An exposed worker has such files of the units that its manager does not count as placed there.
+    if (hasHiddenValues(content)) continue;
     const launch = model.timer && isTrial(view) ? undefined : launchOf(view, name, hash);
     const exit = launch && options.runs?.exitOf(name, launch, models.get(name, file));
     const finished = holdsNothing(runOf(view, name)) || !!exit;

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Role } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
-import { isDistant } from "../../state/membership/distant.js";
+import { isDistant, isExposed } from "../../state/membership/distant.js";
 import {
   type CertificateClaim,
   claimOf,
@@ -121,7 +121,9 @@ export class Authenticator {
     const role = USER_ROLES.find((each) => each === headers[READ_AS_HEADER]);
     if (identity.kind === "machine" && role !== undefined && isWorkerRead(request)) {
       this.#limitDistant(identity.name, request);
-      return { kind: "user", name: `a caller on machine ${identity.name}`, role };
+      // An exposed machine is not trusted with the role of its caller.
+      const granted = isExposed(this.#view, identity.name) ? "read" : role;
+      return { kind: "user", name: `a caller on machine ${identity.name}`, role: granted };
     }
     throw new NodeError("not-allowed", `${name} has no role`, {
       hint: "its subject must have OU=read, OU=deploy or OU=admin",

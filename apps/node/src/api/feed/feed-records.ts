@@ -1,3 +1,4 @@
+import { HIDDEN } from "@flotilla/client/internal";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { Audience, FollowedRecord, Followers, Link } from "../../state/kinds/kind.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -6,6 +7,7 @@ import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 import type { UnreadableRecord } from "../../state/view/lookup.js";
 import type { FeedRecord } from "../../state/view/record-feed.js";
 import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/view/topics.js";
+import { hasValues, type Recipient, recordForExposed } from "../auth/exposed/records.js";
 import { TopicIndex } from "./topic-index.js";
 
 /** A feature's additions to who follows the records of other kinds, such as unit files. */
@@ -87,6 +89,20 @@ export class FeedRecords {
     return this.#lines.get(key) ?? this.#encode(key);
   }
 
+  /** Returns a record's line for an exposed worker, or undefined if the worker may have the whole record. */
+  reducedLineOf(key: string, to: Recipient): string | undefined {
+    const { keys } = this.#source;
+    const { kind, name, record, unreadable } = this.#find(key);
+    if (kind === undefined || !hasValues(keys, kind)) return undefined;
+    // The placeholder is unreadable too.
+    if (record === undefined) return unreadable && recordLine(key, unreadable, HIDDEN);
+
+    const shown = recordForExposed(keys, { kind, name, value: record.value }, to);
+    if (shown === record.value) return undefined;
+    if (shown === undefined) return this.lineOf(key, false);
+    return recordLine(key, record, encodeRecord(kind, shown as never));
+  }
+
   /** Returns the revision of an indexed record. The leader's key has none. */
   revisionOf(key: string): number | undefined {
     return this.#revisions.get(key);
@@ -149,12 +165,11 @@ export class FeedRecords {
   #encode(key: string): string {
     const { view } = this.#source;
     const { kind, record, unreadable } = this.#find(key);
-    const { createRevision, modRevision } = record ?? unreadable ?? view.engine!;
     const value =
       kind !== undefined && record !== undefined
         ? encodeRecord(kind, record.value as never)
         : (unreadable?.text ?? view.engine!.value);
-    return `${JSON.stringify([key, createRevision, modRevision, value] satisfies FeedRecord)}\n`;
+    return recordLine(key, record ?? unreadable ?? view.engine!, value);
   }
 
   #find(key: string): {
@@ -172,6 +187,14 @@ export class FeedRecords {
     if (found?.type === "unreadable") return { kind, name, unreadable: found.record };
     return { kind, name };
   }
+}
+
+function recordLine(
+  key: string,
+  { createRevision, modRevision }: Omit<Versioned<unknown>, "value">,
+  value: string,
+): string {
+  return `${JSON.stringify([key, createRevision, modRevision, value] satisfies FeedRecord)}\n`;
 }
 
 function declaredAudience(followers: Followers, record: FollowedRecord<never>): Audience {

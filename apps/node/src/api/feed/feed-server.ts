@@ -4,9 +4,12 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
+import { isExposed } from "../../state/membership/distant.js";
 import { EVERYONE, machineTopic, peerTopic } from "../../state/view/topics.js";
+import { OwnUnits } from "../auth/exposed/own-units.js";
 import { checked } from "../checked.js";
 import { type Call, inTime, type Router } from "../router.js";
+import { ExposedFeed } from "./exposed-feed.js";
 import { FeedRecords, type FeedSource } from "./feed-records.js";
 import {
   type BatchEnd,
@@ -42,6 +45,8 @@ const REACH_MS = 2_000;
 
 class Session extends Subscription {
   readonly response: ServerResponse;
+  /** Present if the worker is exposed. */
+  readonly exposed: ExposedFeed | undefined;
   /** The version of the worker's further topics. */
   included = 0;
   /** The worker waits for a batch, even an empty one. */
@@ -52,8 +57,9 @@ class Session extends Subscription {
   /** Until the first batch of a resumed feed, the revision of each record that the worker has. */
   held: Map<string, number> | undefined;
 
-  constructor(response: ServerResponse) {
+  constructor(response: ServerResponse, exposed: ExposedFeed | undefined) {
     super();
+    this.exposed = exposed;
     this.response = response;
   }
 }
@@ -66,6 +72,8 @@ export class FeedServer {
   readonly #options: FeedServerOptions;
   /** Built when the first worker connects. */
   #records: FeedRecords | undefined;
+  /** Built when the first exposed worker connects. */
+  #ownUnits: OwnUnits | undefined;
   readonly #sessions = new Set<Session>();
   #isSending = false;
 
@@ -77,7 +85,7 @@ export class FeedServer {
     router.on(FEED_ROUTE, (call) => this.#serve(call), { workers: true });
   }
 
-  async #serve({ request, response, signal }: Call): Promise<void> {
+  async #serve({ request, response, signal, caller }: Call): Promise<void> {
     const lines = (async function* () {
       for await (const group of lineGroups(request)) yield* group;
     })();
@@ -87,13 +95,14 @@ export class FeedServer {
     response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
     let ping = this.#startPings(response, opening.pingMs);
     const openedAt = performance.now() - (opening.resume?.ageMs ?? Infinity);
-    const session = new Session(response);
+    const session = new Session(response, this.#exposedFeed(caller.machineId));
     try {
       await this.#reachOpening(opening.revision ?? 0, signal);
       // A watch that is older than the worker's last feed shows that the store was not restored since.
       const { view } = this.#options;
       const canResume = view.watchedSince < openedAt && view.revision >= (opening.revision ?? 0);
-      if (canResume) session.held = new Map(opening.resume?.held);
+      // The revisions of an exposed worker do not tell which of its records lack values.
+      if (canResume && session.exposed === undefined) session.held = new Map(opening.resume?.held);
 
       const { index } = this.#start();
       const own = [EVERYONE, machineTopic(opening.machine), peerTopic(opening.machine)];
@@ -121,6 +130,14 @@ export class FeedServer {
       this.#sessions.delete(session);
       this.#records?.index.unsubscribe(session);
     }
+  }
+
+  /** `machine` is the one that the certificate proves. The opening can name any. */
+  #exposedFeed(machine: string | undefined): ExposedFeed | undefined {
+    const { view, models } = this.#options;
+    if (machine === undefined || !isExposed(view, machine)) return undefined;
+    this.#ownUnits ??= new OwnUnits(view, models);
+    return new ExposedFeed(machine, this.#ownUnits);
   }
 
   #startPings(response: ServerResponse, intervalMs: number): NodeJS.Timeout {
@@ -243,14 +260,16 @@ export class FeedServer {
     const taken = records.index.take(session);
     const keys = held === undefined ? taken : differences(taken, held, records);
     session.held = undefined;
-    if (keys.length === 0 && !session.isOwed) return;
+    const lines =
+      session.exposed?.lines(keys, records) ??
+      keys.map(([key, isFollowed]) => records.lineOf(key, isFollowed));
+    if (lines.length === 0 && !session.isOwed) return;
     session.isOwed = false;
     const end: BatchEnd = {
       revision: this.#options.view.revision,
       included,
       ...(held && { resumed: true }),
     };
-    const lines = keys.map(([key, isFollowed]) => records.lineOf(key, isFollowed));
     response.write(`${lines.join("")}${JSON.stringify(end)}\n`);
   }
 }

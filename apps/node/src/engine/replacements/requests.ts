@@ -2,6 +2,9 @@ import { splitPins } from "@flotilla/client/internal";
 import type { Action } from "@flotilla/scheduler";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { ReplacementCause } from "../../state/kinds/replacements.js";
+import { isExposed } from "../../state/membership/distant.js";
+import { belongsOn } from "../../state/placement/belongs-on.js";
+import { modelOf } from "../../state/placement/ties.js";
 import { isServing } from "../../state/readiness.js";
 import { encodeRecord, type Records, type UnitRecord } from "../../state/records.js";
 import {
@@ -134,7 +137,15 @@ export function servingMachinesOf(unit: string, { view, models }: Cluster): stri
   const target = view.schedule.get(unit)?.value.machine;
   return [...(view.states.get(unit) ?? [])]
     .filter(([machine, { value }]) => isServing(value) && (isGlobal || machine === target))
-    .map(([machine]) => machine);
+    .map(([machine]) => machine)
+    .filter((machine) => mayHaveFile(machine, unit, { view, models }));
+}
+
+/** Tells whether a unit's replacement, which has its next file, may name a machine. An exposed one can report any unit. */
+export function mayHaveFile(machine: string, unit: string, { view, models }: Cluster): boolean {
+  if (!isExposed(view, machine)) return true;
+  const model = modelOf(unit, view, models);
+  return model !== undefined && belongsOn(model, machine, view);
 }
 
 /** Tells whether a start needs anything that can be prepared. A pod stands for its containers. */

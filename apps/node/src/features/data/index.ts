@@ -202,7 +202,7 @@ async function openData(
   const requests = withFreshPlaces(sessions, () => places.refresh([machineId]));
 
   // A manager directs an attempt by sending requests to the machines, including its own.
-  const ask = askMachines({ peers, machineId }, requests);
+  const ask = askMachines({ peers, machineId, view }, requests);
   const now = (): number => performance.now();
   const coordinator = new Coordinator({ store, keys, view, models, log, ask, now });
 

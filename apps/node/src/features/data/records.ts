@@ -148,6 +148,23 @@ const dataPlaces = fields({
   ),
 });
 
+/** Returns a checkpoint without the commands that other machines run. */
+export function checkpointFor(record: CheckpointRecord, machine: string): CheckpointRecord {
+  function shown(part: Part): Part {
+    const { before: _before, ...rest } = part;
+    return part.machine === machine ? part : rest;
+  }
+  const staged = record.staged && {
+    ...record.staged,
+    targets: record.staged.targets.map(({ source, inPlace, ...rest }) => ({
+      ...rest,
+      source: shown(source),
+      ...(inPlace && { inPlace: shown(inPlace) }),
+    })),
+  };
+  return { ...record, parts: record.parts.map(shown), ...(staged && { staged }) };
+}
+
 /** Record kinds of the data layer. */
 export const CHECKPOINT_KINDS = {
   /** By machine: its data that is not where units and volumes say. Absent if there is none. */
@@ -163,6 +180,7 @@ export const CHECKPOINT_KINDS = {
     schema: CheckpointSchema,
     writer: "manager",
     followers: "all",
+    forExposed: checkpointFor,
     replans: "tied",
   },
 } as const;

@@ -70,6 +70,7 @@ export const PROJECT_KINDS = {
     schema: DeclarationSchema,
     writer: "manager",
     followers: "managers",
+    forExposed: (): undefined => undefined,
   },
   /** By project. */
   verdicts: {

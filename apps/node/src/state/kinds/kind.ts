@@ -3,7 +3,10 @@ import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
 import type { UnitModels } from "../units/unit-models.js";
 
-/** A kind of record in the cluster state. Every machine may read it, and every manager's view follows it. */
+/**
+ * A kind of record in the cluster state. Every manager's view follows it. Every machine may read it, unless
+ * the machine is exposed: see api/auth/exposed.
+ */
 export interface RecordKind {
   /** The first part of its keys below the cluster's prefix. */
   readonly folder: string;
@@ -15,6 +18,11 @@ export interface RecordKind {
   readonly writer: "manager" | "machine" | "host";
   /** The workers whose view has a record. Code that runs on a worker sees only these. */
   readonly followers: Followers;
+  /**
+   * For a feature's records that can have values of units, such as commands. Returns the part that an exposed
+   * worker gets, or undefined if it gets none. Such a worker cannot read the kind from the store.
+   */
+  readonly forExposed?: (record: never, machine: string) => unknown;
   /** Gives a record that a view reads its newest shape. Only features/migrations sets it. */
   upgrade?(record: unknown, name: string): unknown;
   /** A further condition on a worker's write of a record whose key is `UNIT/MACHINE`. */

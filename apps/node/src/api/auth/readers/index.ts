@@ -48,7 +48,8 @@ export function hideFromReader(route: string, { response, query }: Call): void {
   filterResponse(response, { value: (value) => rule(value, query), errorText: hideQuotes });
 }
 
-function withHiddenQuotes<T>(value: T): T {
+/** Returns a copy of a value, without the quotes of a unit in its texts. */
+export function withHiddenQuotes<T>(value: T): T {
   if (typeof value === "string") return hideQuotes(value) as T;
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(withHiddenQuotes) as T;

@@ -24,16 +24,23 @@ const SHOWN_ROUTE_OPTION = /^(?:allow|basic-auth|cert|key|max-body|protocol|redi
 
 /**
  * Returns a unit file as the role `read` sees it. The result still loads, so that clients can describe the
- * unit. If it lacks anything, it begins with a section that keeps it from being deployed.
+ * unit. If it lacks anything, it begins with a section that keeps it from being deployed. With
+ * `keepsRoutes`, its routes have all of their options.
  */
-export function hideValues(content: string): string {
+export function hideValues(
+  content: string,
+  { keepsRoutes = false }: { readonly keepsRoutes?: boolean } = {},
+): string {
   const { text, nodes } = parseUnitFile(content);
   let shown = "";
   for (const node of nodes) {
     if (node.kind === "blank") shown += "\n";
     else if (node.kind === "section") shown += `[${node.name}]\n`;
     else if (node.kind === "assignment") {
-      const lines = shownLines(node.section.replace(POD_PREFIX, ""), node.key, node.value);
+      const { key, value } = node;
+      const section = node.section.replace(POD_PREFIX, "");
+      const isKept = keepsRoutes && isRoute(section, key);
+      const lines = isKept ? [`${key}=${value}`] : shownLines(section, key, value);
       shown += lines.map((line) => `${line}\n`).join("");
     }
     // Comments and invalid lines are left out, because they are often earlier settings.
@@ -48,7 +55,7 @@ export function shownLines(section: string, key: string, value: string): string[
     const isOff = value === "" || (key === "HealthCmd" && value === "none");
     return [`${key}=${isOff ? value : HIDDEN}`];
   }
-  if (section === "X-Flotilla" && key === "Ingress") return routeLines(value);
+  if (isRoute(section, key)) return routeLines(value);
   if (PAIRS.test(key)) return pairLines(key, value);
 
   const credential = key === "SetCredential" && CREDENTIAL_NAME.exec(value)?.[0];
@@ -57,6 +64,10 @@ export function shownLines(section: string, key: string, value: string): string[
   // A stray line of a value, such as the end of a base64 text, can look like an assignment.
   const isSetting = /^[A-Za-z][\w-]*$/.test(key) && !/^=*$/.test(value);
   return isSetting ? [commentFor(key)] : [];
+}
+
+function isRoute(section: string, key: string): boolean {
+  return section === "X-Flotilla" && key === "Ingress";
 }
 
 /** A comment is valid for any key. */

@@ -7,6 +7,7 @@ import { type CertificateClaim, claimOf, identityOf } from "../../../state/membe
 import { decodeRecord, type Records } from "../../../state/records.js";
 import { LocalCallers, plainAddress } from "../local/local-callers.js";
 import { applicationPolicy } from "./application-policy.js";
+import { exposedPolicy } from "./exposed-policy.js";
 import { contains, folderRange, overlaps } from "./key-ranges.js";
 import type { PolicyContext } from "./policy-context.js";
 import { workerPolicy } from "./worker-policy.js";
@@ -92,7 +93,10 @@ export class StoreAuthorizer implements Authorizer {
       return applicationPolicy(this.#options, { who, needs: "admin", registers: true, isReadOnly });
     }
     if (identity.role === "manager") return "full";
-    if (listener === "client") return workerPolicy(this.#options, state, identity.name);
+    if (listener === "client") {
+      const isExposed = read("member", identity.name)?.distant?.exposed === true;
+      return (isExposed ? exposedPolicy : workerPolicy)(this.#options, state, identity.name);
+    }
     // A demoted manager takes part in consensus until its store member is removed.
     const peerUrl = read("member", identity.name)?.peerUrl ?? "";
     const wasManager = claim.kind === "machine" && claim.role === "manager";

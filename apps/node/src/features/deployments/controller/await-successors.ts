@@ -1,6 +1,6 @@
 // A rollout prepares its own successors. These are the deployments that stop containers without one.
 
-import { servingMachinesOf } from "../../../engine/replacements/requests.js";
+import { mayHaveFile, servingMachinesOf } from "../../../engine/replacements/requests.js";
 import type { NextRun, UpdateOptions } from "../../../engine/replacements/successors.js";
 import { isBeingReplaced } from "../../../state/rollouts/replacements.js";
 import { fileOf } from "../../../state/units/definitions.js";
@@ -41,8 +41,9 @@ export function awaitRestoredUnits(run: StepRun): Outcome | undefined {
   const runs = launchedBy(writes, files).flatMap(({ unit, file }) => {
     // Its preparation would wait for minutes behind the start that is being undone.
     if (isBeingReplaced(view, unit)) return [];
-    const own = [...(view.states.get(unit)?.keys() ?? [])];
-    return { unit, file, from: own.length > 0 ? own : serving.slice(0, 1) };
+    const isAllowed = (machine: string): boolean => mayHaveFile(machine, unit, run);
+    const own = [...(view.states.get(unit)?.keys() ?? [])].filter(isAllowed);
+    return { unit, file, from: own.length > 0 ? own : serving.filter(isAllowed).slice(0, 1) };
   });
   return awaitPrepared(runs, { cause: "restore", limitMs: UPDATE_PREPARATION_MS, destroyed }, run);
 }
