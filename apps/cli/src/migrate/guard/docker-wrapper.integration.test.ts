@@ -23,6 +23,8 @@ const IN_DOCKER = {
   // The volumes that Docker has.
   ci_cache: ["", "ci_cache", {}],
   shop_data: ["", "shop_data", {}],
+  // Docker has no container of this name, but one whose ID starts with it.
+  cafe: ["running", "own", {}],
   "0123abcd": ["exited", "solo", {}],
 };
 
@@ -81,6 +83,7 @@ beforeEach(async () => {
     names: [
       { kind: "container", name: "solo", project: "solo" },
       { kind: "container", name: "pruned", project: "shop" },
+      { kind: "container", name: "cafe", project: "shop" },
       { kind: "volume", name: "shop_data", project: "shop" },
       { kind: "volume", name: "wiki_data", project: "wiki" },
       { kind: "network", name: "shop_default", project: "shop" },
@@ -113,6 +116,7 @@ it.each([
   ["container restart own db", "root.sock"],
   ["logs --tail 5 0123abcd", "root.sock"],
   ["logs pruned -f", "root.sock"],
+  ["stop cafe", "root.sock"],
   ["start ffff00", "root.sock"],
   ["cp -a db:/data .", "root.sock"],
   ["container ls -q", "root.sock"],

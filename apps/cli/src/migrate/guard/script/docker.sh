@@ -54,6 +54,8 @@ sort_containers() {
     _line=${_answers%%"$_newline"*} _answers=${_answers#*"$_newline"}
     # shellcheck disable=SC2086 # The status, the state, the name and the project.
     set -- $_line
+    # Docker takes a name such as db for the start of another container's ID, if it lacks that name.
+    [ "${3-}" != "${_container#/}" ] && find_project container "${_container#/}" && set --
     case ${1-}:${2-} in
       200:running | 200:paused | 200:restarting) ;;
       200:*) { is_among "$_moved $_moving" "${4-}" || find_project container "${3-}"; } && _left="$_left $_container" ;;

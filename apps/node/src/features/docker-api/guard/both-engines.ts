@@ -76,7 +76,9 @@ async function targetOf(
     `/containers/${given}/json`,
     signal,
   );
-  if (inDocker !== undefined) {
+  // Docker takes a name such as db for the start of another container's ID, if it lacks that name.
+  const isMovedName = wrapper.names.some((one) => one.kind === "container" && one.name === given);
+  if (inDocker !== undefined && (!isMovedName || inDocker.Name === `/${given}`)) {
     name = inDocker.Name.slice(1);
     const project = projectOfCopy(wrapper, name, inDocker.Config.Labels, inDocker.State.Status);
     if (project === undefined) return "docker";
