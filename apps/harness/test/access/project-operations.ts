@@ -102,7 +102,11 @@ const following =
   (more: ProjectRequest = {}): Entry =>
   (name) => ({
     name,
-    before: (admin) => admin.git.follow(name, { url: "https://127.0.0.1:1/none.git" }),
+    async before(admin) {
+      await admin.git.follow(name, { url: "https://127.0.0.1:1/none.git" });
+      // The deployments of other requests pause it.
+      await admin.git.resume(name);
+    },
     ...more,
   });
 const NO_CHANGE = { request: { action: "start", services: [] } } as const;
