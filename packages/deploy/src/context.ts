@@ -17,6 +17,8 @@ export interface DeployContext {
   readonly callerSignal?: AbortSignal | undefined;
   /** The consequences that the caller accepts. */
   readonly consent: Consent;
+  /** All local files come from a commit, so none of them is data. */
+  readonly isTracked?: boolean | undefined;
   readonly warn: Warn;
   /** Receives all other events. It must not reject for `queued`, which nothing waits for. */
   readonly report: (event: Exclude<DeployEvent, { type: "warning" }>) => void | Promise<void>;

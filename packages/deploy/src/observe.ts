@@ -13,7 +13,7 @@ import type { ConsentOptions, DeployOptions, ObserveOptions } from "./options.js
  */
 export async function observe<T>(
   api: Client,
-  options: ObserveOptions & ConsentOptions & Pick<DeployOptions, "environment">,
+  options: ObserveOptions & ConsentOptions & Pick<DeployOptions, "environment" | "isTracked">,
   work: (context: UpContext) => Promise<T>,
 ): Promise<T> {
   const handlerFailed = new AbortController();
@@ -32,9 +32,9 @@ export async function observe<T>(
 
   signal.throwIfAborted();
   try {
-    const { accept, confirm, environment = {}, signal: callerSignal } = options;
+    const { accept, confirm, environment = {}, isTracked, signal: callerSignal } = options;
     const consent = new Consent({ accept, ask: confirm });
-    const context = { api, signal, callerSignal, consent, environment, report, warn };
+    const context = { api, signal, callerSignal, consent, environment, isTracked, report, warn };
     return await awaitCleanup(work(context), signal);
   } finally {
     signal.throwIfAborted();

@@ -39,6 +39,11 @@ export interface ReleaseChoices {
   readonly message?: string | undefined;
   /** The commit that the revision keeps. Default: what `git` says about the project's directory. `{}` keeps none. */
   readonly checkout?: Pick<Provenance, "commit" | "isDirty"> | undefined;
+  /**
+   * The local files are those of a commit, and hold no data of the caller's. So an edit in a writable directory
+   * that is in place on a machine is an `unapplied-edit` too.
+   */
+  readonly isTracked?: boolean | undefined;
 }
 
 /** How Compose files are deployed. Each names the option of `flotilla compose up` that it matches. */

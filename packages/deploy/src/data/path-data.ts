@@ -117,7 +117,8 @@ export class PathData<Result extends Treated> {
     return binds.filter((bind) => {
       const { action, isShared, inPlace, isFile, isWritable, isConfiguration } = bind;
       if (action !== "pin" && !isShared) return false;
-      return !inPlace || (!here.includes(bind) && (isFile || !isWritable || isConfiguration));
+      const isEditedByUser = this.context.isTracked || isFile || !isWritable || isConfiguration;
+      return !inPlace || (!here.includes(bind) && isEditedByUser);
     });
   }
 

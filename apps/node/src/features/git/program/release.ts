@@ -33,7 +33,7 @@ export async function composeRelease(api: Client, job: Job, checkout: Checkout):
   let uploads: readonly string[] = [];
   const load: LoadProject = async (choice) =>
     withUploads(await loadProject({ ...files, ...choice }), uploads);
-  const options = { load, name, build: true, removeOrphans: true };
+  const options = { load, name, build: true, removeOrphans: true, isTracked: true };
 
   const project = await load({});
   return {
@@ -53,12 +53,13 @@ export async function composeRelease(api: Client, job: Job, checkout: Checkout):
 /** Loads a folder of units. Only its plan names the files that it uses. */
 export async function folderRelease(api: Client, job: Job, checkout: Checkout): Promise<Release> {
   const { directory } = checkout;
-  const plan = await planFolder(api, { directory });
+  const options = { directory, isTracked: true };
+  const plan = await planFolder(api, options);
   const units = plan.placement.request;
   return {
     inputs: await digestOf(units, [directory, ...plan.binds.map(({ source }) => source)]),
     plan: async () => consequencesOf(job, plan, plan.removed),
-    deploy: (choices) => deployFolder(api, { directory, ...choices }),
+    deploy: (choices) => deployFolder(api, { ...options, ...choices }),
   };
 }
 
