@@ -6,11 +6,12 @@
  */
 export type { DeployContext, Warn } from "./context.js";
 export { nameInVolume } from "./data/copied-paths.js";
+export { readCopyRecord } from "./data/copy-records.js";
 export { isInEffect } from "./data/groups.js";
 export { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
 export { ProjectData } from "./data/index.js";
 export { listLocalFiles, mayBeSame } from "./data/local-listing.js";
-export { listVolumeFiles } from "./data/volume-files.js";
+export { listVolumeFiles, type VolumeFiles } from "./data/volume-files.js";
 export { contentOf } from "./folder/compiler/folder.js";
 export { unitFilesIn } from "./folder/compiler/listing.js";
 export { loadFolder } from "./folder/compiler/load-folder.js";

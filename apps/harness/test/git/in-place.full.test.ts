@@ -7,22 +7,23 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { publicly } from "./commands.js";
 import { canServeGit, checked, Forge, settled } from "./servers.js";
 import { expectFollow, grant } from "./site.js";
 
-const model = (version: string) => ({
-  name: "home",
+const model = (version: string, name = "home", volumes = ["./config:/config"]) => ({
+  name,
   services: {
     app: script("exec sleep 9999", {
       deploy: { update_config: { monitor: "0s" } },
       environment: { VERSION: version },
-      volumes: ["./config:/config"],
+      volumes,
     }),
   },
 });
 
-describe.runIf(canRunNetworkCluster && canServeGit)("a directory in place", () => {
+describe.runIf(canRunNetworkCluster && canServeGit)("a writable path in place", () => {
   let cluster: NetworkCluster;
   let forge: Forge;
 
@@ -60,5 +61,30 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a directory in place", () =
     await project.ok("echo two >config/configuration.yaml");
     expectFollow(await checked(n1.api, "home"), { state: "current" });
     expect(project.read("config/scenes.yaml")).toBe("evening\n");
+  });
+
+  it("is replaced without a question only if nobody has written to it", {
+    timeout: 300_000,
+  }, async () => {
+    const [n1] = cluster.machines;
+    const compose = model("1", "dns", ["./a.yaml:/a.yaml", "./b.yaml:/b.yaml"]);
+    const tracked = { "a.yaml": "one\n", "b.yaml": "one\n" };
+    const project = shellProject(cluster, "dns", compose, tracked);
+    await grant(cluster, "dns");
+    await project.ok("flotilla compose up -d");
+    const repository = forge.repository("public-dns");
+    repository.push({ "compose.yaml": compose, ...tracked });
+    await n1.ok("git", "follow", "dns", ...publicly(forge, repository));
+    const pushed = (files: object) => settled(n1.api, "dns", repository.push(files));
+    await untilRunIn(n1.api, "dns-app@1", "echo setting >>/b.yaml");
+
+    expectFollow(await pushed({ "a.yaml": "two\n" }), { state: "current" });
+    expectFollow(await pushed({ "b.yaml": "two\n" }), {
+      state: "waiting",
+      obstacle: { consequences: [{ name: "abandoned-data:./b.yaml" }] },
+    });
+    expect(await untilRunIn(n1.api, "dns-app@1", "cat /a.yaml /b.yaml")).toBe(
+      "two\none\nsetting\n",
+    );
   });
 });

@@ -33,13 +33,19 @@ export async function readCopyRecords(
   );
   const records = new Map<string, CopyRecord>();
   await concurrently(names, async (volume) => {
-    const value = await api.secrets.readConfig(copyRecordOf(volume)).catch((error: unknown) => {
-      if (!ClientError.is(error) || error.status !== 404) throw error;
-    });
-    const record = value && decode(value);
+    const record = await readCopyRecord(api, volume);
     if (record) records.set(volume, record);
   });
   return records;
+}
+
+/** Reads the record of one volume, if it has one. */
+export async function readCopyRecord(api: Client, volume: string): Promise<CopyRecord | undefined> {
+  const value = await api.secrets.readConfig(copyRecordOf(volume)).catch((error: unknown) => {
+    if (!ClientError.is(error) || error.status !== 404) throw error;
+    return undefined;
+  });
+  return value && decode(value);
 }
 
 /** Stores the record of a volume that exists. */

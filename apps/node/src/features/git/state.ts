@@ -59,7 +59,9 @@ export function pauseForStop(
 }
 
 function manualPause(project: string, { action, author }: Deployment): GitObstacle {
-  return pauseFor(project, "manual-change", `${author} has run ${action}`);
+  const pause = pauseFor(project, "manual-change", `${author} has run ${action}`);
+  if (action !== "rollback") return pause;
+  return { ...pause, hint: `revert the faulty commit first, because ${pause.hint}` };
 }
 
 /** A deployment without tasks has changed nothing. Scaling and new images leave the project's files as they are. */

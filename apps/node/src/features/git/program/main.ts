@@ -5,7 +5,7 @@ import { json } from "node:stream/consumers";
 import { type Client, ClientError, createClient } from "@flotilla/client";
 import { unaccepted } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
-import { arrange } from "./checkout.js";
+import { arrange, type Checkout } from "./checkout.js";
 import { rebuildEnvFiles } from "./env-files.js";
 import { digestOf } from "./inputs.js";
 import { failureOf, waitingFor } from "./obstacles.js";
@@ -20,11 +20,12 @@ async function deployCommit(api: Client, given: Job): Promise<Report> {
   const short = id.slice(0, 12);
   const accept = given.accepted?.commit === id ? given.accepted.names : [];
   let job = given;
+  let checkout: Checkout | undefined;
   let facts: Omit<Report, "state"> = {};
   try {
     const rebuilt = rebuildEnvFiles(job, join(REPOSITORY, job.directory));
     job = { ...job, earlier: { ...job.earlier, files: [...job.earlier.files, ...rebuilt] } };
-    const checkout = arrange(job);
+    checkout = arrange(job);
     if (checkout === undefined) {
       const message = `commit ${short} has no Compose file and no units in ${job.directory}, so nothing was changed`;
       const hint = `push them, or run flotilla git follow ${job.project} --directory DIRECTORY`;
@@ -52,7 +53,8 @@ async function deployCommit(api: Client, given: Job): Promise<Report> {
     }
     // Files that do not load have no inputs. Their error tells whether a later commit has the same fault.
     const inputs = facts.inputs ?? (await digestOf(messageOf(error), []));
-    return { ...facts, inputs, state: "failed", obstacle: failureOf(job, short, error) };
+    const obstacle = failureOf(job, short, error, checkout?.directory);
+    return { ...facts, inputs, state: "failed", obstacle };
   }
 }
 

@@ -35,6 +35,13 @@ describe("the paths in a failure", () => {
   });
 });
 
+it.each(["required variable KEY is not set", "env_file /git/shop/.env does not exist"])(
+  "advises to store the variables after: %s",
+  (message) => {
+    expect(failureOf(jobOf("."), "abc", new Error(message)).hint).toMatch(/ git env shop /);
+  },
+);
+
 describe("a commit that its credential may not run", () => {
   const grant = (option: string) =>
     `  hint: an admin can run flotilla project grant shop ${option}`;

@@ -59,7 +59,15 @@ export function failureOf(
     const advice = `${first}; or let an admin run ${wider}, ${risk}`;
     return { reason: "not-allowed", message, hint: printable(advice).slice(0, TEXT_MAX) };
   }
-  const advice = [hint && shown(hint), `push a fix or a revert, or run ${again} to try it again`];
+  // The hints for these would have the user push an env file, with its secrets.
+  const lacksVariables = /required variable \w+ is|env_file \S*\/\.env does not exist/.test(
+    lines[0]!,
+  );
+  const store = `store the variables with flotilla git env ${job.project} --env-file FILE`;
+  const advice = [
+    lacksVariables ? store : hint && shown(hint),
+    `push a fix or a revert, or run ${again} to try it again`,
+  ];
   return { reason: "deployment", message, hint: advice.filter(Boolean).join("; ") };
 }
 

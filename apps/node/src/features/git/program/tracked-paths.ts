@@ -12,6 +12,8 @@ import {
   listVolumeFiles,
   mayBeSame,
   nameInVolume,
+  readCopyRecord,
+  type VolumeFiles,
 } from "@flotilla/deploy/internal";
 import { isWithin } from "@flotilla/internal";
 
@@ -55,13 +57,37 @@ export async function findUploads(
     const untracked = [...files.keys()].find(
       (name) => isWithin(`/${name}`, `/${root}`) && !tracked.has(name),
     );
-    if (untracked === undefined && isComplete) continue;
+    const written = isWritable
+      ? await findWritten(api, volume, names.filter(differs), files)
+      : undefined;
+    if (untracked === undefined && written === undefined && isComplete) continue;
+
     const place = bind.linkedPath ?? `volume ${volume}`;
-    const message = `containers would get the commit's ${shown} in place of ${place}, and no longer see ${untracked ?? "its other files"}`;
-    const hint = `mount the tracked files singly, or set ${shown} to in-place in x-flotilla.binds`;
+    const changes =
+      written && `the changes that were made ${bind.isFile ? "there" : `to ${written}`}`;
+    const lost = untracked ?? changes ?? "its other files";
+    const message = `containers would get the commit's ${shown} in place of ${place}, and no longer see ${lost}`;
+    const remedy =
+      untracked === undefined && written
+        ? "commit those changes before you accept"
+        : "mount the tracked files singly";
+    const hint = `${remedy}, or set ${shown} to in-place in x-flotilla.binds`;
     consequences.push(consequence("abandoned-data", shown, message, hint));
   }
   return { paths, consequences };
+}
+
+/** Returns the first of these files that the volume has in another version than the last deployed one. */
+async function findWritten(
+  api: Client,
+  volume: string,
+  names: readonly string[],
+  files: VolumeFiles["files"],
+): Promise<string | undefined> {
+  const deployed = new Map((await readCopyRecord(api, volume))?.files);
+  return names.find(
+    (name) => files.has(name) && !mayBeSame(files.get(name)?.signature, deployed.get(name)),
+  );
 }
 
 /** Returns a project in which these paths have the setting `upload`. */
