@@ -6,6 +6,7 @@ const CLASSES = {
   "abandoned-data": "loses-data",
   "backup-access": "opens-access",
   "checkpoint-limit": "loses-data",
+  confined: "leaves-undone",
   crashing: "leaves-undone",
   "data-in-docker": "loses-data",
   "differs-from-git": "loses-data",

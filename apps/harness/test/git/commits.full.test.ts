@@ -6,7 +6,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { canServeGit, checked, type Files, Forge, settled } from "./servers.js";
+import { canServeGit, checked, confined, type Files, Forge, settled } from "./servers.js";
 import { expectFollow, findingsOf, grant, page, web } from "./site.js";
 
 let cluster: NetworkCluster;
@@ -225,10 +225,10 @@ describe
       await app.ok("FROM_SHELL=exported flotilla compose up");
       const tracked = { "compose.yaml": app.read("compose.yaml"), "html/index.html": "one" };
       const repository = await follow("running", tracked);
-      const consequences = [{ name: "differs-from-git:running" }];
+      const consequences = [{ name: "confined:running" }, { name: "differs-from-git:running" }];
       expectFollow(await settled(api, "running"), { state: "waiting", obstacle: { consequences } });
       await api.git.follow("running", { variables: { FROM_SHELL: "exported" } });
-      expectFollow(await settled(api, "running"), { state: "current" });
+      expectFollow(await confined(api, "running"), { state: "current" });
 
       repository.push({ "html/index.html": "two" });
       await api.git.check("running");

@@ -5,7 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { canServeGit, checked, Forge, settled } from "./servers.js";
+import { canServeGit, checked, confined, Forge, settled } from "./servers.js";
 import { expectFollow, findingsOf, grant, page, web } from "./site.js";
 
 let cluster: NetworkCluster;
@@ -75,7 +75,7 @@ describe.runIf(canRunNetworkCluster && canServeGit).concurrent("a project that f
     const before = (await units()).map(({ name, hash }) => ({ name, hash }));
 
     await api.git.follow("shop", { url: repository.httpsUrl, token: forge.token, ca: forge.ca });
-    expectFollow(await settled(api, "shop"), { state: "current" });
+    expectFollow(await confined(api, "shop"), { state: "current" });
     expect(await units()).toMatchObject(before);
 
     repository.push({ "index.html": "two" });

@@ -9,7 +9,7 @@ import {
 } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
 import { publicly } from "./commands.js";
-import { canServeGit, checked, Forge, settled } from "./servers.js";
+import { canServeGit, checked, confined, Forge, settled } from "./servers.js";
 import { expectFollow, grant } from "./site.js";
 
 const model = (version: string, name = "home", volumes = ["./config:/config"]) => ({
@@ -45,7 +45,8 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a writable path in place", 
     await project.ok("flotilla compose up -d");
     const repository = forge.repository("public-home");
     repository.push({ "compose.yaml": model("1"), ...tracked });
-    await n1.ok("git", "follow", "home", ...publicly(forge, repository));
+    await n1.ok("git", "follow", "home", ...publicly(forge, repository), "--no-block");
+    await confined(n1.api, "home");
     const pushed = (files: object) => settled(n1.api, "home", repository.push(files));
 
     // The application's own change of a tracked file is no edit of the commit.
@@ -74,7 +75,8 @@ describe.runIf(canRunNetworkCluster && canServeGit)("a writable path in place", 
     await project.ok("flotilla compose up -d");
     const repository = forge.repository("public-dns");
     repository.push({ "compose.yaml": compose, ...tracked });
-    await n1.ok("git", "follow", "dns", ...publicly(forge, repository));
+    await n1.ok("git", "follow", "dns", ...publicly(forge, repository), "--no-block");
+    await confined(n1.api, "dns");
     const pushed = (files: object) => settled(n1.api, "dns", repository.push(files));
     await untilRunIn(n1.api, "dns-app@1", "echo setting >>/b.yaml");
 

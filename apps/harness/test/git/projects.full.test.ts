@@ -14,7 +14,7 @@ import {
 } from "../network/cluster.js";
 import { processesOf, untilRunIn } from "../observe.js";
 import { hinted, publicly, refused } from "./commands.js";
-import { canServeGit, Forge, settled } from "./servers.js";
+import { canServeGit, confined, Forge, settled } from "./servers.js";
 import { grant } from "./site.js";
 
 const service = (more = {}) =>
@@ -204,9 +204,9 @@ describe.runIf(canRunNetworkCluster && canServeGit)("following", { timeout: 300_
       const repository = forge.repository(`public-${name}`);
       repository.push({ "compose.yaml": project.read("compose.yaml"), "app.conf": "one" });
       const source = publicly(forge, repository).join(" ");
-      expect(
-        await project.ok(`flotilla git follow ${name} ${source} --access ${access}`),
-      ).toContain("is up to date");
+      await project.ok(`flotilla git follow ${name} ${source} --access ${access} --no-block`);
+      const first = await (access === "project" ? confined : settled)(n1.api, name);
+      expect(first.state).toBe("current");
       expect(await runningOf(name)).toEqual(before);
 
       await deployed(name, repository.push({ "compose.yaml": model("2"), "app.conf": "two" }));

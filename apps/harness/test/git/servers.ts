@@ -219,3 +219,10 @@ export async function checked(api: Client, project: string): Promise<GitFollow> 
   await api.git.check(project);
   return settled(api, project);
 }
+
+/** Accepts the confinement of a running project, for which alone its first commit must wait. */
+export async function confined(api: Client, project: string): Promise<GitFollow> {
+  const { newest } = await settled(api, project);
+  await api.git.accept(project, { commit: newest.id, accept: [`confined:${project}`] });
+  return settled(api, project);
+}

@@ -44,7 +44,7 @@ export async function composeRelease(api: Client, job: Job, checkout: Checkout):
       uploads = found.paths;
       const plan = uploads.length > 0 ? await planProject(api, options) : first;
       const removed = plan.orphans.map(({ service }) => service);
-      return [...found.consequences, ...consequencesOf(job, plan, removed)];
+      return [...found.consequences, ...(await consequencesOf(api, job, plan, removed))];
     },
     deploy: (choices) => deployProject(api, { ...options, ...choices }),
   };
@@ -58,22 +58,38 @@ export async function folderRelease(api: Client, job: Job, checkout: Checkout): 
   const units = plan.placement.request;
   return {
     inputs: await digestOf(units, [directory, ...plan.binds.map(({ source }) => source)]),
-    plan: async () => consequencesOf(job, plan, plan.removed),
+    plan: () => consequencesOf(api, job, plan, plan.removed),
     deploy: (choices) => deployFolder(api, { ...options, ...choices }),
   };
 }
 
 /** Adds to a plan's consequences the changes that a person would notice in it. Nobody reads this one. */
-function consequencesOf(job: Job, plan: ProjectPlan, removed: readonly string[]): Consequence[] {
+async function consequencesOf(
+  api: Client,
+  job: Job,
+  plan: ProjectPlan,
+  removed: readonly string[],
+): Promise<Consequence[]> {
   const removals = removed.map((service) =>
     consequence("removed-service", service, `the commit would remove ${service}; its volumes stay`),
   );
   const consequences = [...(plan.consequences ?? []), ...removals];
+  if (!job.isTakeover) return consequences;
+
+  const { limited } = await api.projects.check(job.project, { units: [] });
+  if (limited) consequences.push(confinementOf(job));
 
   const changed = plan.services.filter(({ action }) => action !== "none" && action !== "remove");
-  if (!job.isTakeover || changed.length === 0) return consequences;
+  if (changed.length === 0) return consequences;
   const changes = changed.map(({ action, service }) => `${action} ${service}`).join(", ");
   const message = `the first commit differs from what is deployed, and would ${changes}`;
   const hint = `push any local edits, and store the variables of your shell with flotilla git env ${job.project} --env-file FILE`;
   return [...consequences, consequence("differs-from-git", job.project, message, hint)];
+}
+
+/** Running containers keep their network until a later commit replaces them, when nobody is watching. */
+function confinementOf({ project }: Job): Consequence {
+  const message = `the containers that commits start will not reach the cluster's machines, published ports or ingress`;
+  const hint = `if they need those, let an admin run flotilla git follow ${project} --access cluster`;
+  return consequence("confined", project, message, hint);
 }
