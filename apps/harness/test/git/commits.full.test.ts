@@ -210,7 +210,7 @@ describe
       const before = await seen();
 
       const repository = await follow("whole", tracked);
-      expectFollow(await settled(api, "whole"), { state: "current", file: "prod.yaml" });
+      expectFollow(await confined(api, "whole"), { state: "current", file: "prod.yaml" });
       expect(await seen()).toBe(before);
       repository.push({ "source/index.html": "two" });
       expectFollow(await checked(api, "whole"), { state: "current" });
