@@ -164,6 +164,38 @@ describe.skipIf(!canRunSites || !canRunIngress)("a rented server", () => {
     expect(machines.find(({ name }) => name === "rented").endpoint).toBe(rented.ip);
   }, 1_200_000);
 
+  it("serves no route without the protection that it got while the line was down", async () => {
+    const { sites, home, server, rented, up } = await startHome();
+    const client = await sites.internet.network.addHost("client");
+    const friend = await sites.internet.network.addHost("friend");
+    const status = async (from = client) => {
+      const options = ["-o", "/dev/null", "-w", "%{http_code}", "-H", `Host: ${HOST}`, "-m", "20"];
+      return (await runOn(from, ...CURL, ...options, `http://${rented.ip}/`)).stdout;
+    };
+    await sites.add(rented, rented.ip);
+    await up("v1", { tls: "off" });
+    await waitFor("the site", async () => (await status()) === "200");
+
+    // The store stays out of reach, so the proxy keeps its routes for as long as the test needs.
+    home.cut();
+    await up("v1", { tls: "off", allow: [`${friend.ip}/32`] });
+    shellIn(
+      rented.host,
+      `nft add table inet late
+      nft 'add chain inet late out { type filter hook output priority 0; }'
+      nft 'add rule inet late out tcp dport { 2379, 49153 } drop'`,
+    );
+    home.restore();
+    await waitFor("the line", async () => {
+      return (await runOn(rented.host, "busybox", "ping", "-c1", "-W1", server.ip)).code === 0;
+    });
+    expect(await status()).toMatch(/^50[23]$/);
+
+    shellIn(rented.host, "nft delete table inet late");
+    await waitFor("the site again", async () => (await status(friend)) === "200");
+    expect(await status()).toBe("403");
+  }, 600_000);
+
   it("reaches only the cluster's ports, routed ports and shared networks of the home", async () => {
     const { sites, server, rented, neighbour, up, containerOf } = await startHome();
     const { root } = sites.cluster;

@@ -1,4 +1,5 @@
 // An exposed machine is the one that is most likely to be broken into, so the others limit what it reaches.
+import { gatewayAddress } from "../addresses.js";
 import { CHECKED_MARK, TUNNEL_PORTS, UNDERLAY_LINK } from "../names.js";
 import type { UnderlayPeer, UnderlayState } from "./underlay-topology.js";
 
@@ -27,6 +28,7 @@ export function underlayGuardRules(state: UnderlayState): string[] {
   const tunnels = Object.values(TUNNEL_PORTS).join(", ");
   return [
     `iifname != "${UNDERLAY_LINK}" accept`,
+    ...staleProxyRules(state),
     "ct state established,related accept",
     ...ifAny(addressesOf(trusted), (list) => `ip saddr ${list} accept`),
     // The containers' table marks the packets that it will limit. It may be missing.
@@ -39,6 +41,20 @@ export function underlayGuardRules(state: UnderlayState): string[] {
     "icmp type echo-request accept",
     "drop",
   ];
+}
+
+/**
+ * Refuses the proxies with stale routes, also on the connections that they have kept open. After a drop,
+ * a request that such a proxy has admitted would pass later.
+ */
+function staleProxyRules({ address, ports, peers }: UnderlayState): string[] {
+  const hosts = peers
+    .filter(({ hasStaleRoutes }) => hasStaleRoutes)
+    .flatMap((peer) => [peer.address, ...(peer.subnet ? [gatewayAddress(peer.subnet)] : [])]);
+  return ifAny(hosts, (list) => `ip saddr ${list} ct direction original`).flatMap((match) => [
+    `${match} ip daddr != ${address} reject with tcp reset`,
+    ...ifAny(ports, (list) => `${match} tcp dport != ${list} reject with tcp reset`),
+  ]);
 }
 
 /** nft has no empty sets. */

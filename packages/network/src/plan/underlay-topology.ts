@@ -21,6 +21,8 @@ export interface UnderlayMachine {
   readonly clusterEndpoints?: Readonly<Record<string, string>> | undefined;
   /** The subnet of its containers. */
   readonly subnet?: string | undefined;
+  /** Its proxy may lack the protection of a route. */
+  readonly hasStaleRoutes?: boolean | undefined;
 }
 
 /** Another machine that this one reaches through the underlay. */
@@ -36,6 +38,8 @@ export interface UnderlayPeer {
   readonly subnet?: string | undefined;
   /** The IDs of the peers that can forward to it, in the order that both ends prefer. */
   readonly relays: readonly string[];
+  /** Its proxy may lack the protection of a route, so its host reaches only the cluster's own ports. */
+  readonly hasStaleRoutes?: boolean | undefined;
 }
 
 /** The desired underlay of one host. */
@@ -120,12 +124,13 @@ export function planUnderlay(
   const peers = others.flatMap((other): UnderlayPeer[] => {
     const path = containerPath(own.role, other.role, hasExposed);
     if (path === undefined) return [];
-    const { id, name, role, address, publicKey } = other;
+    const { id, name, role, address, publicKey, hasStaleRoutes } = other;
     const relays = relayRoles(own.role, role).flatMap((wanted) =>
       others.filter((each) => each.role === wanted).map((each) => each.id),
     );
     const subnet = path === "direct" ? other.subnet : undefined;
-    return [{ id, name, role, address, publicKey, endpoint: dialed(own, other), subnet, relays }];
+    const endpoint = dialed(own, other);
+    return [{ id, name, role, address, publicKey, endpoint, subnet, relays, hasStaleRoutes }];
   });
   const isRelay =
     (own.role === "exposed" && count("behind-nat") > 0) ||

@@ -34,6 +34,7 @@ export const UnderlayStateSchema: v.GenericSchema<unknown, UnderlayState> = v.ob
       endpoint: v.optional(EndpointSchema),
       subnet: v.optional(NetworkSchema),
       relays: v.array(v.string()),
+      hasStaleRoutes: v.optional(v.boolean()),
     }),
   ),
 });

@@ -34,6 +34,7 @@ import { claimsController } from "./controller/claims-controller.js";
 import { loginController } from "./controller/login-controller.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { revocationController } from "./controller/revocation-controller.js";
+import { staleRoutesController } from "./controller/stale-routes-controller.js";
 import type { Exposure } from "./exposure.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
@@ -283,6 +284,7 @@ async function openIngress(
       engine.addController("ingress logins", logins);
       const revocations = revocationController({ store, keys, view, routes, hasLost });
       engine.addController("ingress revocations", revocations);
+      engine.addController("stale routes", staleRoutesController({ store, keys, view, routes }));
       engine.addController("ingress proxy", new ProxyUnitController({ store, keys, view, routes }));
       engine.addController("ingress certificates", controller);
     },

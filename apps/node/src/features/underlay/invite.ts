@@ -159,6 +159,7 @@ export function linkFor(
     publicKey,
     ...place,
     ...(clusterEndpoints && { clusterEndpoints }),
+    ...(old?.hasStaleRoutes && { hasStaleRoutes: true }),
     invitedAt: now,
   };
 }

@@ -74,6 +74,7 @@ function underlayMachines(view: View): UnderlayMachine[] {
       endpoint: link?.endpoint ?? link?.localEndpoint,
       clusterEndpoints: link?.clusterEndpoints,
       subnet: subnet.get(id)?.value.subnet,
+      hasStaleRoutes: link?.hasStaleRoutes,
     });
   }
   return withoutDuplicates(machines);

@@ -29,6 +29,8 @@ export const UNDERLAY_KINDS = {
       localEndpoint: v.exactOptional(EndpointSchema),
       /** By machine ID: where it reaches a machine, if not at that one's address in the cluster. */
       clusterEndpoints: v.exactOptional(v.record(v.string(), EndpointSchema)),
+      /** Its proxy has missed a change of the routes, so the others refuse it. Ingress writes this. */
+      hasStaleRoutes: v.exactOptional(v.boolean()),
       /** Milliseconds since the epoch. */
       invitedAt: v.number(),
     }),
