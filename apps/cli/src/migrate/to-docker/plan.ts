@@ -23,6 +23,7 @@ import {
   tiesOf,
   withCompanions,
 } from "../plan/groups.js";
+import { flotillaCallRows } from "../plan/host-jobs/index.js";
 import {
   counted,
   note,
@@ -135,7 +136,8 @@ export async function planDeparture(
   );
   rows.push(...leaving.map((project) => moveRow(project, measured)));
   rows.push(...(await backupRows(session, leaving)));
-  if (leaving.length > 0) rows.push(LAYER_NOTE, ADDRESS_NOTE, spaceRow(space));
+  if (leaving.length > 0)
+    rows.push(...(await flotillaCallRows()), LAYER_NOTE, ADDRESS_NOTE, spaceRow(space));
   return { projects: leaving.map(({ name }) => name), rows, space, leaving, volumes };
 }
 

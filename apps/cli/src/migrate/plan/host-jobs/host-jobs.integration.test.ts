@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { bind, dockerContainer } from "../../../../test/docker-container.js";
-import { hostJobRows, rerunRefusals } from "./index.js";
+import { flotillaCallRows, hostJobRows, rerunRefusals } from "./index.js";
 
 const container = (name, project, volume) => ({
   Id: name,
@@ -176,4 +176,23 @@ it("refuses a container that a cron job's script runs", async () => {
   const [{ text, hint }] = await refusalsIn(files);
   expect(text).toContain("/opt/pg.sh:1, which /etc/cron.d/pg uses, would run pg again");
   expect(hint).toContain("remove that line");
+});
+
+it("names the lines that reach containers through flotilla, for the way back", async () => {
+  const lines = [
+    "#!/bin/sh",
+    "/usr/local/bin/flotilla docker exec shop-db-1 pg_dump shop | gzip >dump.gz",
+    "flotilla backup run && docker compose stop web",
+    "# flotilla compose stop",
+    '"$FLOTILLA" --context home compose -p shop exec -T db true',
+    "tar -cf /srv/flotilla.tar /etc/docker && docker exec shop-db-1 true",
+  ];
+  const root = makeRoot({
+    "/etc/cron.d/nightly": "0 3 * * * root /srv/nightly.sh\n",
+    "/srv/nightly.sh": `${lines.join("\n")}\n`,
+  });
+
+  expect((await flotillaCallRows(root)).map(({ text }) => text)).toEqual(
+    [2, 5].map((line) => expect.stringMatching(`^/srv/nightly.sh:${line}, .* calls flotilla`)),
+  );
 });

@@ -8,6 +8,7 @@ import type { MovedProject } from "../../journal/records.js";
 import { note, type Row } from "../rows.js";
 import { effectsOf, type Moving } from "./effects.js";
 
+export { flotillaCallRows } from "./flotilla-calls.js";
 export { rerunRefusals } from "./reruns.js";
 
 /** The facts of a move that decide which jobs it affects. */
