@@ -20,7 +20,7 @@ const LAYERS = [
   ["create-context.ts"],
   ["command-context.ts"],
   ["distribution", "input", "output", "saved-contexts", "unit-files"],
-  ["options", "user-text.ts"],
+  ["options", "standard-streams.ts", "user-text.ts"],
   ["errors.ts", "version.ts"],
 ];
 

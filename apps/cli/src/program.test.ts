@@ -108,6 +108,8 @@ it("every command has structured output with a documented shape", () => {
     // A hidden verb of compose only names its alternative.
     if (AS_IN_DOCKER.test(words) || (words.startsWith("compose ") && !command.description()))
       return;
+    // Only the guard calls this hidden command.
+    if (words === "context find") return;
     // These print an archive, a file, a dump or a container's output.
     if (
       command.commands.length > 0 ||

@@ -2,7 +2,7 @@ import { connect } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../errors.js";
-import { standardInput } from "../local-process/standard-streams.js";
+import { standardInput } from "../standard-streams.js";
 
 /**
  * `flotilla fd-forward`: connects standard input and output to a unix socket, for fleetctl's

@@ -4,7 +4,7 @@ import { harmless } from "@flotilla/client/internal";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
 import { CliError, Exit } from "../errors.js";
-import { writeStandard } from "../local-process/standard-streams.js";
+import { writeStandard } from "../standard-streams.js";
 import { OwnInput, terminalOption } from "./own-input.js";
 
 /** A runtime's error message is within this much of the output. */

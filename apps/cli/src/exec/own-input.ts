@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { PassThrough } from "node:stream";
 import type { ExecInput, PostExec, RawExecInput, TerminalSize } from "@flotilla/client";
 import { CliError } from "../errors.js";
-import { standardInput } from "../local-process/standard-streams.js";
+import { standardInput } from "../standard-streams.js";
 
 /** The termination signals that are forwarded to the command. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;

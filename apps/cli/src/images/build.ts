@@ -10,11 +10,11 @@ import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { standardInput } from "../local-process/standard-streams.js";
 import type { Environment } from "../options/global-options.js";
 import { assignments } from "../options/repeatable-options.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import { warningPrinter } from "../output/warnings.js";
+import { standardInput } from "../standard-streams.js";
 import { credentialsFor } from "./credentials.js";
 import { showImages } from "./image-names.js";
 

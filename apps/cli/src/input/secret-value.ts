@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { messageOf, SECRET_BYTES_MAX } from "@flotilla/internal";
 import { CliError } from "../errors.js";
-import { standardInput } from "../local-process/standard-streams.js";
+import { standardInput } from "../standard-streams.js";
 
 /** Reads a file, or standard input for `-`, byte for byte. Stops as soon as it exceeds the limit. */
 export async function readValue(file: string, note: (line: string) => void): Promise<Buffer> {

@@ -6,9 +6,9 @@ import { messageOf } from "@flotilla/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import type { TransferProgress } from "../output/transfer-progress.js";
+import { isStandardOutput, printChunks } from "../standard-streams.js";
 import { interruptibly } from "./on-interrupt.js";
 import { keptAccess, replaceablePath } from "./replaceable-path.js";
-import { isStandardOutput, printChunks } from "./standard-streams.js";
 
 /** Opens an archive. `hint` is the advice if the path is a directory. */
 export async function openArchive(

@@ -5,9 +5,9 @@ import { unpackPath } from "@flotilla/image/internal/build-context";
 import { messageOf } from "@flotilla/internal";
 import { chunksOf, freeingChunks, isWindowsPath, withSlashes } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
-import { standardInput, writeStandard } from "../local-process/standard-streams.js";
 import { printable } from "../output/printable.js";
 import { TransferProgress } from "../output/transfer-progress.js";
+import { standardInput, writeStandard } from "../standard-streams.js";
 import { type ChoiceOptions, type Container, chooseContainers, machineOf } from "./containers.js";
 import type { Invocation } from "./invocation.js";
 

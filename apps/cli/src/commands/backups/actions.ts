@@ -5,11 +5,11 @@ import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
-import { printChunks } from "../../local-process/standard-streams.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
+import { printChunks } from "../../standard-streams.js";
 import { explainLostRestore, withResult } from "./reconnect.js";
 import {
   type Environment,

@@ -2,8 +2,8 @@ import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { showImages } from "../../images/image-names.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
-import { standardInput } from "../../local-process/standard-streams.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
+import { standardInput } from "../../standard-streams.js";
 import { type AciOptions, aciRequest } from "./aci.js";
 
 const CHUNK_BYTES = 256 * 1024;

@@ -4,8 +4,8 @@ import type { BackupQuery, RestoreQuery } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
-import { isStandardOutput, standardInput } from "../../local-process/standard-streams.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
+import { isStandardOutput, standardInput } from "../../standard-streams.js";
 import { unlinkedText } from "./unlinked.js";
 
 interface Quiet {

@@ -26,6 +26,7 @@ const DETAIL_FIELDS = [
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",
   "request.profiles request.images to prefer service right tls via",
   "request.resume entry owner.unit owner.destination moved skipDamaged addresses",
+  "branch commit hostKey access endpoint clusterEndpoints address client",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */
 const LIST_LENGTHS = [10, 3, 1];

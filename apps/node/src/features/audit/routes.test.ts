@@ -9,7 +9,7 @@ const { paths, components } = createRequire(import.meta.url)("@flotilla/client/o
 /** Fields that may hold a secret, at any depth. No entry may depend on them. */
 const SECRET = `value key pem password identityToken registryToken credentials environment files
   archive settings content url directory location entrypoint message certificates ca proof
-  envFiles hasDefaultFiles defaultProfiles request.source.profiles`.split(/\s+/);
+  envFiles hasDefaultFiles defaultProfiles request.source.profiles token variables`.split(/\s+/);
 
 /** Fields that say how an action is done, not what is done to what. So do those that end in `Ms`. */
 const INCIDENTAL = `after expected hold held wait follow live lines since rename until awaited
@@ -19,6 +19,9 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
   composeFiles request.paths isFile declared scope externalVolumes built
   request.lookUpTags request.folder forceRevert request.provenance.isDirty request.dependencies
   request.keepsSettings received`.split(/\s+/);
+
+/** A machine's encoded key and routes. Its name in {@link INCIDENTAL} would cover a deployment's request too. */
+const ENCODED = "POST /flotilla/v1/underlay/invitations request";
 
 /** The routes of each pair do the same. */
 const SAME_ACTION = [
@@ -95,7 +98,7 @@ it("records different requests differently, and no field that may hold a secret"
       // An ingress address has a shell command, and a container a list of arguments.
       if (isIn(SECRET, path) || typeof member(body, "command") === "string") {
         if (entry !== plain) problems.add(`${field} is recorded, but may hold a secret`);
-      } else if (!isIn(INCIDENTAL, path) && !path.at(-1)?.endsWith("Ms")) {
+      } else if (field !== ENCODED && !isIn(INCIDENTAL, path) && !path.at(-1)?.endsWith("Ms")) {
         // Each of these alone is the target. Together they are told apart.
         const key = entry.endsWith(" | ") && entry !== plain ? `${entry} ${path}` : entry;
         if ((seen.get(key) ?? JSON.stringify(body)) !== JSON.stringify(body)) {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 
-const COMMAND = join(import.meta.dirname, "../../bin/flotilla.js");
+const COMMAND = join(import.meta.dirname, "../bin/flotilla.js");
 
 /** A preloaded module that reports whether descriptor 0 is still the same file at the exit. */
 const CHECK = `const { fstatSync } = require("node:fs");
