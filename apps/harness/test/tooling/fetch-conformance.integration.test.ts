@@ -33,7 +33,7 @@ it("fetches only the folders that are not beside the checkout", () => {
   const own = join(directory, ".cache/conformance");
 
   // Each folder that the script fetches must count as missing.
-  const folders = new Set(script.match(/(?<=^ *fetch "?)[a-z]+/gm));
+  const folders = new Set(script.match(/(?<=^ *fetch "?)[a-z-]+/gm));
   expect(fetch("--missing").stdout.trim().split("\n")).toEqual([...folders]);
   folders.delete("quadlet");
   for (const folder of folders) mkdirSync(join(beside, folder), { recursive: true });
