@@ -16,7 +16,7 @@ case ${1:-} in
     exit 0
     ;;
   --missing)
-    for folder in raft seccomp compose compose-schema entrypoints quadlet; do [ -d "$(path_of $folder)" ] || echo $folder; done
+    for folder in raft seccomp compose-schema compose entrypoints quadlet; do [ -d "$(path_of $folder)" ] || echo $folder; done
     exit 0
     ;;
   *) echo "unknown option $1" >&2 && exit 2 ;;
