@@ -54,7 +54,7 @@ export const CAPABILITIES = {
   "outdated-copies": "nothing",
   /** Runs pods. */
   pods: "units",
-  /** Runs a service's `pre_start` hooks again whenever it starts anew. */
+  /** Runs a service's `pre_start` hooks again if it is recreated, or starts after a stop. */
   "pre-start": "nothing",
   /** As the leader, creates and removes the machines of pools. */
   pools: "records",

@@ -14,7 +14,10 @@ it.skipIf(!canRun || !has("wg") || !has("wireguard-go"))(
     await using site = await Site.create(2);
     const [manager, worker] = site.machines as [Machine, Machine];
     const describe = ({ key, host }: Machine, role: UnderlayMachine["role"], address: string) => ({
-      ...{ id: host.name, name: host.name, role, address },
+      id: host.name,
+      name: host.name,
+      role,
+      address,
       publicKey: wireguardPublicKey(key),
     });
     const near = describe(manager, "manager", manager.host.ip);

@@ -22,7 +22,7 @@ describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600
   }, 180_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  it("runs pre_start hooks whenever their service starts anew, and only then", async ({
+  it("runs pre_start hooks only if their service is recreated or was stopped", async ({
     expect,
   }) => {
     const shop = testProject(cluster, "shop");

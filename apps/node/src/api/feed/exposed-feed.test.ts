@@ -77,7 +77,12 @@ it("hides the files in rollouts, replacements and unreadable records", async () 
   const { view } = await startWorker({
     ...unitRecords("a.service", container(), "home"),
     "rollouts/a.service": {
-      ...{ hash: "h", units: ["a.service"], before: {}, strategy, phase: "done", reason: "" },
+      hash: "h",
+      units: ["a.service"],
+      before: {},
+      strategy,
+      phase: "done",
+      reason: "",
       contents: { h: file.content },
       history: [{ revision: 1, phase: "done", ...file }],
     },

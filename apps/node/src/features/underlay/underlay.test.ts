@@ -22,7 +22,11 @@ function viewOf(changes: Record<string, object> = {}) {
     member: { home: HOME },
     underlayKey: { home: { publicKey: key("h") } },
     underlayLink: { rented: RENTED },
-    ...{ subnet: {}, networkSettings: {}, networkPeer: {}, networkPool: {}, trial: {} },
+    subnet: {},
+    networkSettings: {},
+    networkPeer: {},
+    networkPool: {},
+    trial: {},
   };
   const records = Object.entries(base).map(([kind, values]) => {
     const all = Object.entries({ ...values, ...changes[kind] });
@@ -72,8 +76,10 @@ describe("an invitation", () => {
 
   it("avoids the routes of the new machine and of the others", () => {
     expect(linkFor(viewOf(), request, {}, 5)).toEqual({
-      ...{ address: "10.213.77.2", publicKey: key("c") },
-      ...{ localEndpoint: "10.0.0.2", invitedAt: 5 },
+      address: "10.213.77.2",
+      publicKey: key("c"),
+      localEndpoint: "10.0.0.2",
+      invitedAt: 5,
     });
     const view = viewOf({ networkPeer: { home: { routes: ["10.174.0.0/16"] } } });
     expect(linkFor(view, { ...request, routes: ["10.213.0.0/16"] }, {}, 5).address).toBe(
@@ -127,8 +133,11 @@ describe("the controller", () => {
   async function leftAt(changes: Record<string, object>, ...times: number[]): Promise<string[]> {
     const { records } = viewOf(changes);
     const view = {
-      ...{ records, canReadAll: () => true, noneNewer: () => [] },
-      ...{ lookup: () => ({}), reaches: async () => undefined },
+      records,
+      canReadAll: () => true,
+      noneNewer: () => [],
+      lookup: () => ({}),
+      reaches: async () => undefined,
     };
     async function txn({ success: [{ request }] }) {
       const [, folder, name] = /underlay-(link|key)s\/(.*)/.exec(String(Buffer.from(request.key)))!;

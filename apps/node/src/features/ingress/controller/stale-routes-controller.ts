@@ -19,7 +19,7 @@ interface StaleRoutesOptions extends CommitContext {
  */
 export function staleRoutesController(options: StaleRoutesOptions): Controller {
   const { keys, view, routes } = options;
-  /** By machine ID: the digest of the routes that this leader has last seen its proxy report. */
+  /** By machine ID: the last digest of routes that its proxy has reported to this leader. */
   const lastLoaded = new Map<string, string>();
 
   function isStale(id: string, wasStale: boolean): boolean {
