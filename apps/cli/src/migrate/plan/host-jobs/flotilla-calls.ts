@@ -1,4 +1,4 @@
-// The guard makes docker reach a moved project, but nothing makes flotilla reach one that has gone back.
+// The guard sends `docker` to a moved project, but a call of Flotilla does not follow one that has gone back.
 import { placeOf, readJobFiles } from "@flotilla/internal/host-jobs";
 import { note, type Row } from "../rows.js";
 
