@@ -37,7 +37,7 @@ function foldersIn(parent: string): string[] {
 
 /** Returns the text of each guarantee, and the test files that its row names. */
 function readGuarantees() {
-  const page = readFileSync(join(REPOSITORY, "docs/internals/guarantee-tests.md"), "utf8");
+  const page = readFileSync(join(REPOSITORY, "apps/harness/docs/guarantee-tests.md"), "utf8");
   const rows = page.split("\n").filter((line) => line.startsWith("| ") && line.includes("`"));
   return rows.map((row) => {
     const [, text, ...cells] = row.split(/(?<!\\)\|/);

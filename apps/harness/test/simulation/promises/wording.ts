@@ -6,7 +6,7 @@ export const PROMISES = {
   4: "If a command exits with 0, what it said is true. The last accepted `up` is what runs.",
   5: "A failed or refused command leaves serving what was serving, unless it says otherwise.",
   6: "A request that needed a password is never answered without one, unless a command has named that.",
-  7: "A copy, or any other project, changes nothing in this one: data, images or requests.",
+  7: "A clone, or any other project, changes nothing in this one: data, images or requests.",
   8: "A printed hint is accepted, and breaks none of these.",
   9: "No command or automatic action loses data, opens access or leaves requested work undone, unless the request names that consequence.",
 } as const;
