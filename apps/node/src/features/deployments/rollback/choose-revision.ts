@@ -6,7 +6,7 @@
  * 2. If it has failed, they are the releases before it. If the project is down, they are all releases.
  * 3. The newest candidate wins, unless it would deploy a version that is bad or unconfirmed.
  *
- * These are rules 1 to 3 of docs/applications/update-and-roll-back.md.
+ * These are the three rules of docs/applications/update-and-roll-back.md.
  */
 import type { Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
