@@ -1,4 +1,4 @@
-// `npm run package [-- --with-node [--arch ARCH] | --node PATH] [--out DIRECTORY]`: see docs/internals/packaging.md.
+// `npm run package [-- --with-node [--arch ARCH] | --node PATH] [--out DIRECTORY]`: see README.md.
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";

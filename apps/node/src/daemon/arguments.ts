@@ -157,7 +157,7 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
       )
       .option(
         "--trial",
-        "with --restore-from: hold back floating addresses, alerts, pools and schedules until `flotilla backup resume`",
+        "with --restore-from: suspend floating addresses, alerts, pools and schedules until `flotilla backup resume`",
         false,
       );
   }

@@ -2,7 +2,7 @@
 export const FINDING_CODES = {
   Machines: {
     "machine-down": "A machine has lost its lease.",
-    "machine-unreachable": "A machine holds its lease, but its API does not answer.",
+    "machine-unreachable": "A machine renews its lease, but its API does not answer.",
     "disk-full":
       "The data directory's disk has less than 10% free (an error at 2%), or an image did not fit.",
     "clock-skew": "A clock differs from most others by more than 0.5 s (an error at 60 s).",
@@ -38,10 +38,10 @@ export const FINDING_CODES = {
     "data-machine-down": "A unit waits for the machine that has its data.",
     "data-split": "A unit needs data that lies on different machines.",
     "data-shared": "Two projects keep their data in one directory.",
-    "copy-shares-data": "A copy of a project mounts data that others write to.",
+    "copy-shares-data": "A clone of a project mounts data that others write to.",
     "path-ties-service": "A path that is used in place keeps a service on one machine.",
     "old-upload-mounted": "A container gets an old upload of a path that was used in place.",
-    "writes-in-hidden-copy": "A container has written to a copy of a path that it no longer sees.",
+    "writes-in-hidden-copy": "A container has written to uploaded files that it no longer sees.",
     "also-runs-in-docker":
       "Docker runs a container with the name or the data of a project that Flotilla runs.",
     "docker-guard-missing":
@@ -76,8 +76,8 @@ export const FINDING_CODES = {
     "backup-prune-failed": "Old backups were not removed.",
     "backup-snapshot-unknown": "The repository has snapshots that cannot be shown to be complete.",
     "backups-paused": "No backup of a restored cluster expires until it is resumed.",
-    "backups-on-same-machine": "The repository is on a machine whose data it holds.",
-    "trial-restore": "The cluster is a trial restore, and holds back its effects on the outside.",
+    "backups-on-same-machine": "The repository is on a machine whose data it contains.",
+    "trial-restore": "The cluster is a trial restore, and blocks its effects on the outside.",
   },
   Images: {
     "image-untrusted": "An image lacks the signature that a policy demands.",
@@ -134,7 +134,7 @@ export const FINDING_CODES = {
     "ingress-certificate-failing": "A certificate could not be issued or renewed.",
     "ingress-certificate-expiring":
       "A host's certificate expires within 21 days, or a quarter of its lifetime if that is shorter.",
-    "ingress-address-unheld": "No machine holds the floating address.",
+    "ingress-address-unheld": "No machine has the floating address.",
     "ingress-address-no-spare": "No other machine can take the floating address.",
     "ingress-address-command-failing": "The command that moves the floating address fails.",
   },

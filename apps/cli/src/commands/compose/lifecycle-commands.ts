@@ -45,17 +45,20 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     )
     .option(
       "--from <project>",
-      "create this project as a copy of another, with its data (experimental)",
+      "create this project as a clone of another, with its data (experimental)",
     )
     .option("--checkpoint-of <revision>", "copy the data of that checkpoint, not the current data")
     .option(
       "--host <[old=]name>",
-      "host name of the copy's ingress; may be repeated; empty removes all",
+      "host name of the clone's ingress; may be repeated; empty removes all",
       collect,
     )
-    .option("--allow-egress", "let the copy connect to addresses outside its own networks")
+    .option("--allow-egress", "let the clone connect to addresses outside its own networks")
     .option("--no-allow-egress", "block those connections again")
-    .option("--expire <span>", "remove the copy and its data after this time, such as 2d, or never")
+    .option(
+      "--expire <span>",
+      "remove the clone and its data after this time, such as 2d, or never",
+    )
     .action(action(async () => (await import("./up/index.js")).upCommand));
   withFormat(compose.command("update [services...]"))
     .description("deploy newer images of the running services, after a checkpoint; needs no files")

@@ -42,7 +42,7 @@ export function addCertificates(
       "issue a certificate, and print the command that imports it on a laptop or in a CI job",
     )
     .addOption(
-      new Option("--role <role>", "what its holder may do")
+      new Option("--role <role>", "what its user may do")
         .choices(["read", "deploy", "admin"])
         .default("read"),
     )

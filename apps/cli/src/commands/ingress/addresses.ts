@@ -24,8 +24,11 @@ export function addAddresses(ingress: Command, context: ContextOf): void {
       "--interface <name>",
       "network interface (at first, or if empty: the one in the address's subnet)",
     )
-    .option("--command <text>", "shell command that each new holder runs as root; empty removes it")
-    .option("--no-block", "do not wait until a machine holds the address")
+    .option(
+      "--command <text>",
+      "shell command that a machine runs as root when it takes the address; empty removes it",
+    )
+    .option("--no-block", "do not wait until a machine has the address")
     .action((name: string, flags: AddFlags, command: Command) =>
       add(context(command), name, flags),
     );
@@ -36,7 +39,7 @@ export function addAddresses(ingress: Command, context: ContextOf): void {
     .action((_: unknown, command: Command) => list(context(command)));
   withFormat(address.command("rm <address>"))
     .alias("remove")
-    .description("remove a floating address from the cluster and from its holder")
+    .description("remove a floating address from the cluster and from its machine")
     .action(async (name: string, _: unknown, command: Command) => {
       const { api, output } = context(command);
       await api.ingress.removeAddress(name);

@@ -73,7 +73,7 @@ export function addRoles(machine: Command, context: ContextOf, environment: Envi
     if (verb === "remove") {
       added
         .alias("rm")
-        .option("--force", "also if it holds volumes or other data, which the cluster then loses");
+        .option("--force", "also if it has volumes or other data, which the cluster then loses");
     }
   }
 }

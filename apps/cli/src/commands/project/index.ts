@@ -50,7 +50,11 @@ function withResources(command: Command): Command {
   return command
     .option("--host <name>", "host name for ingress, or *.DOMAIN; repeatable", collect)
     .option("--port <port>", "published port or range, such as 53/udp; repeatable", collect)
-    .option("--volume <name>", "shared volume, or a path that a copy may read; repeatable", collect)
+    .option(
+      "--volume <name>",
+      "shared volume, or a path that a clone may read; repeatable",
+      collect,
+    )
     .option("--secret <name>", "shared secret; repeatable", collect)
     .option("--config <name>", "shared config file; repeatable", collect)
     .option("--network <name>", "shared network; repeatable", collect)
