@@ -31,7 +31,9 @@ for (const path of changelogs.filter((path) => existsSync(join(root, path)))) {
 const paragraphs = read("apps/node/CHANGELOG.md").trim().split("\n\n");
 const entry = paragraphs.slice(1, -1).join("\n\n");
 // A changeset's links are relative to .changeset, which is one folder below the changelog.
-const release = entry.replaceAll("](../", "](");
+const release = entry
+  .replaceAll("](../", "](")
+  .replace(/^## \S+/, `$& (${Temporal.Now.plainDateISO("UTC")})`);
 if (release !== "")
   write(
     "CHANGELOG.md",

@@ -25,7 +25,7 @@ const IDENTITY_KINDS = ["member", "client", "authority"] as const;
 
 type Listener = IncomingConnection["listener"];
 
-/** Maps each connection to the embedded store, on both ports, to its access. See SECURITY.md. */
+/** Maps each connection to the embedded store, on both ports, to its access. See docs/reference/threat-model.md. */
 export class StoreAuthorizer implements Authorizer {
   readonly dependsOn: readonly string[];
   readonly #options: StoreAuthorizerOptions;
