@@ -28,6 +28,8 @@ const TaskSchema = fields({
   patient: v.exactOptional(v.boolean()),
   /** A `data` task precedes all changes. The `undo` task after it runs only if it has failed. */
   role: v.exactOptional(v.picklist(["data", "undo"])),
+  /** It starts or stops a one-off container, whose short name is in `service`. */
+  isOneOff: v.exactOptional(v.boolean()),
   /** The `data` task stops services, so cancelling it must run the `undo` task. */
   stopsServices: v.exactOptional(v.boolean()),
   /** A container with the new file has been healthy, or may have been while no leader watched. */

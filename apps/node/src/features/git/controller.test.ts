@@ -59,7 +59,8 @@ async function start(fields, stdout = "") {
   });
 
   await controller.run(1);
-  return { view, signal: await started.promise, shown: () => describeFollow("shop", stored.value) };
+  const shown = () => describeFollow("shop", stored.value);
+  return { controller, view, stored, signal: await started.promise, shown };
 }
 
 it.each([
@@ -78,10 +79,20 @@ it.each([
 
 it("ends a run and pauses if a user stops the project meanwhile", async () => {
   const { view, signal, shown } = await start(NEW_COMMIT);
-  const value = { action: "stop", author: "the unix socket", phase: "done" };
+  const value = { action: "stop", author: "the unix socket", phase: "preparing" };
   view.records.deployment.set("shop/1", { value, createRevision: 2 });
   view.onChange.mock.calls[0][0]();
 
   expect(signal.aborted).toBe(true);
   await expect.poll(shown).toMatchObject({ state: "paused" });
+});
+
+it("stores the services that a user has stopped, without a pause", async () => {
+  const { controller, view, stored } = await start({});
+  const value = { action: "stop", phase: "done", tasks: [{ service: "web" }] };
+  view.records.deployment.set("shop/1", { value, createRevision: 2 });
+  await controller.run(1);
+
+  expect(stored.value.stopped).toEqual(["web"]);
+  expect(stored.value.paused).toBeUndefined();
 });

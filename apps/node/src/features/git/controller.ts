@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { isActiveDeployment } from "@flotilla/client/internal";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
@@ -5,7 +6,7 @@ import type { Controller, Engine } from "../../engine/engine.js";
 import { Follower, type FollowerParts, isSameFollow } from "./follower.js";
 import { refuseUnknown } from "./follows.js";
 import type { FollowRecord } from "./records.js";
-import { AUTHOR, deploymentsSince, pauseForStop, stateOf } from "./state.js";
+import { AUTHOR, deploymentsSince, pauseForStop, stateOf, stoppedServices } from "./state.js";
 
 /** The steps of each kind that run at the same time. A deployment has its commit in memory. */
 const STEPS_MAX = { poll: 4, deploy: 2 } as const;
@@ -49,12 +50,17 @@ export class GitController implements Controller {
     const { view, follows } = this.#parts;
     this.#leadership = leadership;
     this.#schedule();
-    // The deployment that causes a pause expires, so the pause is stored.
+    // The records of deployments expire, so the pauses and stops that they cause are stored.
     for (const [project, { value }] of [...view.records.gitFollow]) {
-      if (value.paused || !follows.find(project)?.paused) continue;
+      if (value.paused) continue;
+      const stopped = stoppedServices(view, project, value);
+      const hasSameStops = isDeepStrictEqual(stopped, value.stopped ?? []);
+      if (hasSameStops && !follows.find(project)?.paused) continue;
       await follows.update(
         project,
-        (present) => ({ record: present ?? refuseUnknown(project) }),
+        (present = refuseUnknown(project)) => ({
+          record: { ...present, stopped: stoppedServices(view, project, present) },
+        }),
         leadership,
       );
     }

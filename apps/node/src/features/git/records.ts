@@ -53,6 +53,8 @@ const FollowSchema = fields({
   /** The store revision at which following began or resumed. A later manual deployment pauses it. */
   since: v.number(),
   paused: optional(ObstacleSchema),
+  /** The services that users have stopped since then, and not started again. */
+  stopped: optional(v.array(v.string())),
   /** The numbers of the last check that was requested, and of the last that a poll has answered. */
   asked: v.number(),
   answered: v.number(),

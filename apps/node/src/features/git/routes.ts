@@ -81,7 +81,7 @@ export function gitRoutes(router: Router, parts: RouteParts): void {
       change(call, (record) => {
         refuseLimited(call, record);
         if (record.paused === undefined) return record;
-        return withChange(restarted(record), { paused: null, since: view.revision });
+        return withChange(restarted(record), { paused: null, stopped: null, since: view.revision });
       }),
     )
     .on("POST /flotilla/v1/git/:name/check", (call) =>

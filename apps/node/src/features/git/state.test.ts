@@ -36,11 +36,26 @@ it("pauses in a restored cluster", () => {
   expect(pauseIn(viewWith([], 20 + BUMP_REVISION))).toMatchObject({ reason: "restored" });
 });
 
-it("deploys over a stop only once services were started again", () => {
-  const after = (...actions) =>
-    pauseForStop(viewWith(actions.map((action) => ({ ...UP, action }))), "shop", FOLLOW);
-  expect(after("start", "stop")).toMatchObject({ reason: "manual-change" });
-  expect(after("stop", "start")).toBeUndefined();
+const ran = (action, ...services) => ({ action, tasks: services.map((service) => ({ service })) });
+const stopPause = (deployments, follow = FOLLOW) =>
+  pauseForStop(viewWith(deployments), "shop", follow)?.message;
+
+it("deploys over a stop only once each of its services was started again", () => {
+  const stop = ran("stop", "web", "db");
+  expect(stopPause([ran("start", "web"), stop])).toContain("has stopped db, web");
+  expect(stopPause([stop, ran("restart", "db")])).toContain("has stopped web");
+  expect(stopPause([stop, ran("start", "db", "web")])).toBeUndefined();
+});
+
+it("remembers a stop whose deployment has expired", () => {
+  const follow = { ...FOLLOW, stopped: ["web"] };
+  expect(stopPause([], follow)).toContain("has stopped web");
+  expect(stopPause([ran("start", "web")], follow)).toBeUndefined();
+});
+
+it("deploys after the stop of a one-off container", () => {
+  const tasks = [{ service: "web-run-1", isOneOff: true }];
+  expect(stopPause([{ action: "stop", tasks }])).toBeUndefined();
 });
 
 it("reports a server that is down only after a while, and a refusal at once", () => {

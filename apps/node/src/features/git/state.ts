@@ -46,16 +46,36 @@ export function withDuePause(
   return manual ? { ...value, paused: manualPause(project, manual) } : value;
 }
 
-/** Returns a pause if a user has stopped services, which the deployment of a commit would start. */
+/** Returns the record's `stopped` after the deployments that still exist. One that it includes already changes nothing. */
+export function stoppedServices(
+  view: ClusterView,
+  project: string,
+  { since, stopped = [] }: FollowRecord,
+): string[] {
+  const services = new Set(stopped);
+  for (const { action, tasks = [] } of deploymentsSince(view, project, since)) {
+    for (const { service, isOneOff } of tasks) {
+      if (action === "stop" && !isOneOff) services.add(service);
+      if (action === "start" || action === "restart") services.delete(service);
+    }
+  }
+  return [...services].sort();
+}
+
+/** Returns a pause if users have stopped services, or are about to. The deployment of a commit would start them. */
 export function pauseForStop(
   view: ClusterView,
   project: string,
-  { since }: FollowRecord,
+  record: FollowRecord,
 ): GitObstacle | undefined {
-  const last = deploymentsSince(view, project, since).findLast(({ action }) =>
-    ["start", "stop", "restart"].includes(action),
+  const waiting = deploymentsSince(view, project, record.since).find(
+    ({ action, phase }) => action === "stop" && phase === "preparing",
   );
-  return last?.action === "stop" ? manualPause(project, last) : undefined;
+  if (waiting) return manualPause(project, waiting);
+  const services = stoppedServices(view, project, record).join(", ");
+  return services
+    ? pauseFor(project, "manual-change", `a user has stopped ${services}`)
+    : undefined;
 }
 
 function manualPause(project: string, { action, author }: Deployment): GitObstacle {

@@ -119,5 +119,6 @@ function addOneOff(
     ...(action === "stop" ? [] : launchSteps(builder, {}, [unit], state)),
   ];
   if (steps.length === 0) return;
-  builder.add({ service: unit.shortName, action, deadlineMs: builder.stopMs, after: [], steps });
+  const deadlineMs = builder.stopMs;
+  builder.add({ service: unit.shortName, isOneOff: true, action, deadlineMs, after: [], steps });
 }

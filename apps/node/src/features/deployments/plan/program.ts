@@ -160,7 +160,7 @@ export interface Revert {
 export interface Task
   extends Pick<
     TaskRecord,
-    "service" | "unit" | "action" | "deadlineMs" | "patient" | "role" | "stopsServices"
+    "service" | "unit" | "action" | "deadlineMs" | "patient" | "role" | "stopsServices" | "isOneOff"
   > {
   readonly after: readonly Gate[];
   /** The task is given up, even in progress, as soon as one of these has not succeeded. */
