@@ -49,7 +49,8 @@ export interface GuardedProjects {
 
 /** An object of a guarded project, by its name in Docker. */
 export interface GuardedName {
-  readonly kind: "container" | "network" | "volume";
+  /** An anonymous volume has another name in Flotilla. */
+  readonly kind: "container" | "network" | "volume" | "anonymous-volume";
   readonly name: string;
   readonly project: string;
 }

@@ -86,6 +86,7 @@ beforeEach(async () => {
       { kind: "container", name: "cafe", project: "shop" },
       { kind: "volume", name: "shop_data", project: "shop" },
       { kind: "volume", name: "wiki_data", project: "wiki" },
+      { kind: "anonymous-volume", name: "0f0f", project: "shop" },
       { kind: "network", name: "shop_default", project: "shop" },
     ],
     dockerSocket: join(root, "engine.sock"),
@@ -171,12 +172,38 @@ it("serves Docker's containers without Flotilla, and never an old copy", async (
   rmSync(join(root, "flotilla"));
   expect(await sh("docker exec own ls")).toBe("docker: exec own ls");
   expect(await sh("docker inspect alpine")).toBe("docker: inspect alpine");
-  expect(await sh("docker ps -q")).toMatch(/^warning: .*\ndocker: ps -q$/);
+  expect(await sh("docker ps -q")).toMatch(
+    /^docker: ps -q\nerror: .* lacks the projects.*exit 1$/s,
+  );
   expect(await sh("docker stop -t 5 db own")).toMatch(
     /^docker: stop -t 5 own\nerror: container db .*exit 1$/s,
   );
   for (const command of ["stop db", "cp db:/data .", "logs 0123abcd", "run -v shop_data:/d alpine"])
     expect(await sh(`docker ${command}`)).toMatch(/^error: .* has moved to Flotilla.*exit 1$/s);
+});
+
+it("refuses a volume that only Flotilla may have, while that does not answer", async () => {
+  view.close();
+  expect(await sh("docker run -v newer:/d alpine")).toMatch(/^error: .*no volume newer.*exit 1$/s);
+  expect(await sh("docker run -v ci_cache:/d alpine")).toBe("docker: run -v ci_cache:/d alpine");
+});
+
+it("refuses the former ID of an anonymous volume", async () => {
+  expect(await sh("docker run -v 0f0f:/d alpine")).toMatch(/^error: .*another name.*exit 1$/s);
+});
+
+it.each([
+  ["shop_data", "up -d", /^error: volume shop_data has moved .*exit 1$/s],
+  ["shop_data", "-p saver run --rm tar", /^error: volume shop_data has moved .*exit 1$/s],
+  ["shop_data", "down", /^ran$/],
+  ["ci_cache", "up -d", /^ran$/],
+])("for a project in Docker that mounts %s, answers compose %s", async (volume, words, answer) => {
+  write("other/compose.yaml", `name: other\nvolumes:\n  data:\n    name: ${volume}\n`);
+  write(
+    "usr/bin/original-docker",
+    "#!/bin/sh\ncase $* in *config) cat compose.yaml ;; context*) ;; *) echo ran ;; esac",
+  );
+  expect(await sh(`cd other; docker compose ${words}`)).toMatch(answer);
 });
 
 it("goes to Flotilla once Docker's program has been removed", async () => {

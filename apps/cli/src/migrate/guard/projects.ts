@@ -11,6 +11,7 @@ import {
 } from "@flotilla/internal/docker-guard";
 import { ownProgram } from "../../local-process/own-program.js";
 import type { MovedProject } from "../journal/records.js";
+import { isAnonymous } from "../plan/as-run/container-mounts.js";
 import type { Session } from "../session.js";
 import { admitUsers, dockerGroup } from "./users.js";
 import { hasWrapper, updateWrapper, type WrapperSettings, writeWrapper } from "./wrappers.js";
@@ -99,6 +100,7 @@ function namesOf(moved: MovedProject, blocked: readonly string[]): GuardedName[]
       "volume",
       Object.values(volumes).map(({ name }) => name),
     ),
+    ...named("anonymous-volume", footprint?.volumes.filter((Name) => isAnonymous({ Name })) ?? []),
   ];
 }
 

@@ -179,13 +179,14 @@ run_on_view() {
   eval "exec \"\$_real\" $_engine_options $_compose_word $_options \"\$_verb\" $_arguments"
 }
 
-# Runs a command that lists containers. Without flotillad, it lists those of Docker.
+# Runs a command that lists containers. Without flotillad, it lists those of Docker, and then fails.
 route_listing() {
   is_for_this_docker || exec "$_real" "$@"
   find_view && run_on_view
-  [ ! -w "$_docker_socket" ] ||
-    echo "warning: flotillad does not answer, so the projects that have moved are left out" >&2
-  exec "$_real" "$@"
+  [ -w "$_docker_socket" ] || exec "$_real" "$@"
+  "$_real" "$@" || exit
+  refuse "flotillad does not answer, so the list lacks the projects that have moved" \
+    "check that flotillad runs"
 }
 
 # Points the flotilla command at this server, with the caller's rights. Fails if the caller has none.

@@ -30,7 +30,12 @@ is_plain() {
   case $1 in [_-]* | *[!abcdefghijklmnopqrstuvwxyz0-9_-]*) return 1 ;; esac
 }
 
+mounts_volumes() {
+  is_among 'create restart run start up' "$_verb"
+}
+
 # Tells, without the time that Compose takes to load them, that the files cannot name a moved project.
+# For a verb that mounts volumes, they cannot name a moved volume either.
 is_surely_unmoved() (
   [ -z "$_name$_folder$_env_file$_has_stdin$_has_pipe${COMPOSE_FILE-}${COMPOSE_ENV_FILES-}" ] || exit
   eval "set -- $_files"
@@ -46,6 +51,10 @@ is_surely_unmoved() (
   for _project in $_moved $_moving; do _values="$_values|$_project"; done
   grep -qsiE "COMPOSE_|(^|[^_a-z])name[\"' ]*:[[:space:]]*(\$|#|.*($_values))" -- "$@"
   [ $? = 1 ] || exit
+  if mounts_volumes; then
+    grep -qsE "external|include|extends|(^|[^_a-z])name[\"' ]*:" -- "$@"
+    [ $? = 1 ] || exit
+  fi
 
   CDPATH='' cd -- "$_folder" || exit
   _given=${PWD##*/}
@@ -55,22 +64,37 @@ is_surely_unmoved() (
   done
 ) 2>/dev/null
 
-# Sets _name, unless the files cannot be loaded. Docker's Compose then fails by itself.
-find_name() {
+# Sets _config, at most once. It stays empty if the files cannot be loaded, and Docker's Compose then fails by itself.
+load_config() {
   # A pipe can be read only once.
-  if [ -z "$_name" ] && [ -z "$_has_pipe" ]; then
-    _input=/dev/null
-    if [ -n "$_has_stdin" ]; then
-      _input=$(mktemp) && cat >"$_input" && exec <"$_input" || exit
-    fi
-    if _config=$(real_config 2>/dev/null); then
-      _name=$(printf '%s\n' "$_config" | sed -n 's/^name: //p')
-      [ -n "$_name" ] || _name=$(name_in_compose_1 2>/dev/null)
-    fi
-    [ -z "$_has_stdin" ] || rm -f "$_input"
+  [ -z "$_is_loaded$_has_pipe" ] || return 0
+  _is_loaded=1 _input=/dev/null
+  if [ -n "$_has_stdin" ]; then
+    _input=$(mktemp) && cat >"$_input" && exec <"$_input" || exit
+  fi
+  _config=$(real_config 2>/dev/null) || _config=''
+  [ -z "$_has_stdin" ] || rm -f "$_input"
+}
+
+# Sets _name, unless the files cannot be loaded.
+find_name() {
+  [ -n "$_name" ] || load_config
+  if [ -z "$_name" ] && [ -n "$_config" ]; then
+    _name=$(printf '%s\n' "$_config" | sed -n 's/^name: //p')
+    [ -n "$_name" ] || _name=$(name_in_compose_1 2>/dev/null)
   fi
   is_plain "$_name" ||
     _name=$(printf %s "$_name" | LC_ALL=C tr '[:upper:]' '[:lower:]' | LC_ALL=C tr -cd 'a-z0-9_-')
+}
+
+# A project that has stayed would get Docker's old files of a volume that has moved.
+refuse_moved_volumes() {
+  load_config
+  for _volume in $(printf '%s\n' "$_config" | sed -n '/^volumes:/,/^[a-z]/s/^    name: //p'); do
+    find_project volume "$_volume" || continue
+    refuse "volume $_volume has moved to Flotilla with project $_project, and Docker has only its old files" \
+      "run project $_name in Flotilla too, with flotilla compose up"
+  done
 }
 
 # The same command may be meant for Docker's old copy, and must not delete the present data.
@@ -190,8 +214,13 @@ route_compose() {
     ls) route_listing "$@" ;;
   esac
   is_surely_unmoved && exec "$_real" "$@"
+  _config='' _is_loaded=''
   find_name
-  { is_among "$_moved $_moving" "$_name" && is_for_this_docker; } || exec "$_real" "$@"
+  if ! is_among "$_moved $_moving" "$_name"; then
+    if mounts_volumes && is_for_this_docker; then refuse_moved_volumes; fi
+    exec "$_real" "$@"
+  fi
+  is_for_this_docker || exec "$_real" "$@"
 
   is_among "$_moving" "$_name" && refuse_moving "project $_name"
   case $_verb in

@@ -135,7 +135,19 @@ is_in_view() {
 # Tells whether a guarded project has the volume $1. Docker lacks its anonymous and its newer volumes.
 is_volume_in_flotilla() {
   find_project volume "$1" && return
-  [ "$(http_get "$_docker_socket" "/volumes/$1")" = 404 ] && is_in_view "/volumes/$1"
+  if find_project anonymous-volume "$1" && is_for_this_docker; then
+    refuse "volume $1 has moved to Flotilla under another name, and Docker has only its old files" \
+      "use --volumes-from with the container of project $_project"
+  fi
+  [ "$(http_get "$_docker_socket" "/volumes/$1")" = 404 ] || return
+  is_in_view "/volumes/$1" && return
+  { find_view || ! is_for_this_docker; } && return 1
+
+  # Docker would create an empty volume, although Flotilla may have the data.
+  await_daemon
+  find_view || refuse "Docker has no volume $1, and flotillad, which may have it, cannot be reached" \
+    "start flotillad; if the volume is to be new, first run docker volume create $1"
+  is_in_view "/volumes/$1"
 }
 
 # Notes that the command uses $1, which is in Flotilla. _project is its project, if that is known.

@@ -38,7 +38,7 @@ export function mountsOf({ Mounts, HostConfig }: DockerContainer): Mount[] {
 }
 
 /** Tells whether a mount is a volume whose name Docker has generated. */
-export function isAnonymous({ Name = "" }: DockerMount): boolean {
+export function isAnonymous({ Name = "" }: Pick<DockerMount, "Name">): boolean {
   return /^[\da-f]{64}$/.test(Name);
 }
 
