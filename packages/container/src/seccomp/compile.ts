@@ -76,7 +76,8 @@ function callsOf({ calls }: CallTable, { rules, otherwise }: SystemCallFilter): 
     }
   }
   const runs: Run[] = [];
-  for (let first = 0; first <= Math.max(...calls.values()) + 1; first += 1) {
+  const highest = Math.max(...calls.values());
+  for (let first = 0; first <= highest + 1; first += 1) {
     const found = byNumber.get(first);
     if (first === 0 || !isSame(found, runs.at(-1)?.rules)) runs.push({ first, rules: found });
   }
