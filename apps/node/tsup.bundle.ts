@@ -1,7 +1,8 @@
 // Builds dist/bundle.cjs: the daemon, its workspaces and the libraries of every start, as one script that
-// V8 can cache. Names and lines are kept, and a comment names each source file, so stack traces stay readable.
+// V8 can cache. Names are kept, and a comment names each source file, so stack traces stay readable.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { transform } from "esbuild";
 import type { Options } from "tsup";
 import { PROTOBUF_NOTICE } from "../../packages/kv-client/tsup.config.js";
 import { oneInitializerName, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
@@ -65,6 +66,16 @@ function licencesIn(code: string): string[] {
   });
 }
 
+/**
+ * Removes white space, but not the comments that name the source files. V8 keeps a script's text in
+ * memory, and eight bytes for each of its lines.
+ */
+async function withoutWhitespace(code: string): Promise<string> {
+  const marked = code.replace(/^\/\/ (?=\S+\.[cm]?[jt]s$)/gm, "//! ");
+  const options = { minifyWhitespace: true, legalComments: "inline", lineLimit: 200 } as const;
+  return (await transform(marked, options)).code;
+}
+
 export const bundle: Options = {
   entry: { bundle: "src/daemon/main.ts" },
   format: "cjs",
@@ -78,8 +89,10 @@ export const bundle: Options = {
   plugins: [
     oneInitializerName,
     {
-      name: "licences",
-      renderChunk: (code) => ({ code: toAscii([code, ...licencesIn(code)].join("\n")) }),
+      name: "compact-with-licences",
+      renderChunk: async (code) => ({
+        code: toAscii([await withoutWhitespace(code), ...licencesIn(code)].join("\n")),
+      }),
     },
   ],
   esbuildOptions(options) {

@@ -16,6 +16,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { canChangeUser } from "@flotilla/test-support/abilities";
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 
@@ -37,11 +38,12 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(copy, { recursive: true }));
 
-/** Runs a daemon until it is up, and expects a clean exit. */
+/** Runs a daemon until it is up, and expects a clean exit. V8 would report a flag that it lacks. */
 async function startAndStop() {
   const daemon = spawn(process.execPath, [join(copy, "bin/flotillad.js"), "--dev"], {
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
+  const errors = text(daemon.stderr);
   onTestFinished(() => void daemon.kill("SIGKILL"));
   const exited = once(daemon, "exit");
   let output = "";
@@ -50,7 +52,8 @@ async function startAndStop() {
     output += chunk;
     if (!wasUp && output.includes("--dev is up")) daemon.kill("SIGTERM");
   });
-  expect(await exited).toEqual([0, null]);
+  expect(await exited, await errors).toEqual([0, null]);
+  expect(await errors).not.toContain("flag");
 }
 
 /** A cache that is not accepted is replaced. */
@@ -75,7 +78,7 @@ it(
 
     // V8 by itself would accept the cache of any source of the same length.
     const source = readFileSync(bundle, "latin1");
-    writeFileSync(bundle, source.replace("// src/daemon/", "// SRC/daemon/"), "latin1");
+    writeFileSync(bundle, source.replace("//! src/daemon/", "//! SRC/daemon/"), "latin1");
     expect(await isAccepted()).toBe(false);
   },
   TIME_LIMIT_MS,
@@ -100,21 +103,23 @@ it.runIf(canChangeUser)(
   TIME_LIMIT_MS,
 );
 
-it("names functions and lines in a stack trace", () => {
+it("names functions in a stack trace, at positions that lead to their source files", () => {
   appendFileSync(bundle, `\nprocess.stdout.write = () => { throw new Error("no terminal"); };`);
   const program = join(copy, "bin/flotillad.js");
   const { stderr } = spawnSync(process.execPath, [program, "--version"], { encoding: "utf8" });
-  const [, line] = /at printVersion \(.*bundle\.cjs:(\d+):/.exec(stderr) ?? [];
+  const [, line, column] = /at printVersion \(.*bundle\.cjs:(\d+):(\d+)/.exec(stderr) ?? [];
   const source = readFileSync(bundle, "utf8").split("\n");
-  expect(source[Number(line) - 1]).toContain("process.stdout.write(");
-  const comments = source.slice(0, Number(line)).filter((text) => text.startsWith("// "));
-  expect(comments.at(-1)).toBe("// src/daemon/print-version.ts");
+  expect(source[Number(line) - 1].slice(Number(column) - 1)).toMatch(/^write\(/);
+  const linesBefore = source.slice(0, Number(line) - 1).join("\n");
+  expect(linesBefore.match(/\/\/! .*/g).at(-1)).toBe("//! src/daemon/print-version.ts");
 });
 
 it(
   "finds each library that the bundle loads later",
   () => {
-    const loads = readFileSync(bundle, "utf8").match(
+    // A long line is broken anywhere, also within a string.
+    const source = readFileSync(bundle, "utf8").replaceAll(/\\?\n/g, "");
+    const loads = source.match(
       /require\("node:module"\)\.createRequire\(require\.resolve\("[^"]+"\)\)\("[^"]+"\)|require\("[^".][^"]*"\)/g,
     );
     const used = [...new Set(loads)].filter((load) => !load.includes("proto-loader"));

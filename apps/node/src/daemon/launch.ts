@@ -1,4 +1,4 @@
-// What bin/flotillad.js runs: it tunes V8 for the start, and loads the daemon from its bundle.
+// What bin/flotillad.js runs: it loads the daemon from its bundle, and tunes V8.
 import { statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -9,20 +9,23 @@ import { outdatedNodeError } from "@flotilla/internal/node-version";
 import type { Environment } from "./arguments.js";
 import type { main } from "./main.js";
 
-// Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
-// The limit is not permanent, and --optimize-for-size, --no-opt and --no-sparkplug are not set: each
-// saves at most a few more MB, and slows the store's writes by between 6% and 160%.
-const START_UP_MS = 3_000;
-const GROWTH_AT_START = "--semi-space-growth-factor=1";
-const USUAL_GROWTH = "--semi-space-growth-factor=2";
-
 /**
- * By Node's major version, because V8 complains about a flag that it lacks.
+ * By Node's major version, because V8 complains about a flag that it lacks. --optimize-for-size, --no-opt and
+ * --no-sparkplug are not set: each saves at most a few MB, and slows the store's writes by between 6% and 160%.
  *
- * After each burst of work, V8 would collect the whole heap two or three times. Only the first frees memory.
+ * Each flag must be safe to change in a running process. Those for parallel collection, for example, are not.
  */
-const LASTING_FLAGS: Readonly<Record<number, readonly string[]>> = {
-  26: ["--memory-reducer-gc-count=1"],
+const V8_FLAGS: Readonly<Record<number, readonly string[]>> = {
+  26: [
+    // After each burst of work, V8 would collect the whole heap twice. Only the first frees memory.
+    "--memory-reducer-gc-count=1",
+    // Most of a daemon's code runs too rarely to repay optimization. The defaults are 400 and 3,000.
+    "--invocation-count-for-maglev=4000",
+    "--invocation-count-for-turbofan=20000",
+    // Frees the bytecode of functions that did not run for two full collections. An idle daemon takes
+    // long to reach the default of six.
+    "--bytecode-old-age=2",
+  ],
 };
 
 /** Runs flotillad, and returns its exit code. The first daemon that comes up saves the code cache. */
@@ -33,12 +36,6 @@ export async function launch(argv: readonly string[], environment: Environment):
     return 1;
   }
 
-  let growth = GROWTH_AT_START;
-  setFlagsFromString(growth);
-  for (const flag of LASTING_FLAGS[Number.parseInt(process.versions.node, 10)] ?? []) {
-    setFlagsFromString(flag);
-  }
-
   const filename = join(import.meta.dirname, "bundle.cjs");
   const bundle = loadBundle<{ main: typeof main }>({
     filename,
@@ -46,18 +43,15 @@ export async function launch(argv: readonly string[], environment: Environment):
     cacheFile: cacheFileIn(import.meta.dirname),
     checksum: crc32,
   });
-  setTimeout(() => {
-    growth = USUAL_GROWTH;
-    setFlagsFromString(growth);
-  }, START_UP_MS).unref();
 
-  function saveCache(): void {
-    // V8 accepts a cache only under the flags that it was saved with.
-    setFlagsFromString(GROWTH_AT_START);
+  function onStarted(): void {
     bundle.saveCache();
-    setFlagsFromString(growth);
+    // Not earlier: under other flags, V8 refuses the bundle's cache and that of Node's own modules.
+    for (const flag of V8_FLAGS[Number.parseInt(process.versions.node, 10)] ?? []) {
+      setFlagsFromString(flag);
+    }
   }
-  return await bundle.exports.main(argv, environment, saveCache);
+  return await bundle.exports.main(argv, environment, onStarted);
 }
 
 /**

@@ -12,10 +12,10 @@ import { NodeError } from "../errors.js";
 import { notifyReady, takeNotifySocket } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
-import { compactHeapSoon } from "./compact-heap.js";
 import { type ConfigSource, configSource } from "./config-source.js";
 import { runCurrentRelease } from "./current-release.js";
 import { isHostShuttingDown } from "./host-shutdown.js";
+import { releaseMemoryWhenIdle } from "./release-memory.js";
 import type { FlotillaNode } from "./running-node.js";
 
 /** Maximum duration of a shutdown, in milliseconds. After that the process exits. */
@@ -189,7 +189,7 @@ async function run(
   }
   void notifyReady(log, notifySocket);
   onUp(node);
-  compactHeapSoon();
+  releaseMemoryWhenIdle();
   raiseCpuPriority().catch((error: unknown) =>
     log.debug({ reason: messageOf(error) }, "cannot raise the daemon's CPU priority"),
   );

@@ -20,9 +20,6 @@ const Schema = v.nullable(
 const VALUES_MAX = 256;
 const PATTERN_LENGTH_MAX = 256;
 
-// A client's pattern must not stall the daemon. This engine takes linear time, as Go's does.
-setFlagsFromString("--enable-experimental-regexp-engine");
-
 /** Reads the parameter `filters`. */
 export function readFilters({ query }: Pick<DockerCall, "query">): Filters {
   let given: v.InferOutput<typeof Schema>;
@@ -72,6 +69,8 @@ export function byPattern<T>(textsOf: (item: T) => readonly string[]): FilterOf<
 }
 
 function linear(source: string): RegExp | undefined {
+  // A client's pattern must not stall the daemon. This engine takes linear time, as Go's does.
+  setFlagsFromString("--enable-experimental-regexp-engine");
   try {
     return source.length > PATTERN_LENGTH_MAX ? undefined : new RegExp(source, "l");
   } catch {
