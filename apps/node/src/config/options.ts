@@ -423,7 +423,7 @@ export const OPTIONS = {
   "heartbeat-interval": {
     schema: number(10, 10_000),
     default: "100",
-    help: "milliseconds between the store leader's heartbeats",
+    help: "milliseconds between the Raft leader's heartbeats",
   },
   "election-timeout": {
     schema: number(50, 50_000),

@@ -46,7 +46,7 @@ export const FINDING_CODES = {
       "Docker runs a container with the name or the data of a project that Flotilla runs.",
     "docker-guard-missing":
       "Docker's commands can miss a project that has moved from it, or start it again.",
-    "script-reads-old-data": "A job reads the old copy of a volume that has moved from Docker.",
+    "script-reads-old-data": "A job reads Docker's old data of a volume that has moved.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
     "volume-writes-lost": "A failover has lost writes, and nobody has acknowledged that.",
@@ -94,7 +94,7 @@ export const FINDING_CODES = {
     "git-paused": "A manual change or a restore has paused following.",
   },
   "The store": {
-    "store-no-leader": "The store has no leader.",
+    "store-no-leader": "The store has no Raft leader.",
     "store-no-quorum": "A manager cannot reach a majority of the store's members.",
     "store-unreachable": "A machine cannot reach the store.",
     "store-member-down":

@@ -59,6 +59,6 @@ function withResources(command: Command): Command {
     .option("--config <name>", "shared config file; repeatable", collect)
     .option("--network <name>", "shared network; repeatable", collect)
     .option("--image <name>", "image of the cluster, with all its tags; repeatable", collect)
-    .option("--copy-of <project>", "project whose data it may copy; repeatable", collect)
+    .option("--copy-of <project>", "project that it may clone; repeatable", collect)
     .option("--images-from <project>", "project whose images it may deploy; repeatable", collect);
 }

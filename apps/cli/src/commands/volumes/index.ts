@@ -50,7 +50,7 @@ export function addVolumes(program: Command, context: ContextOf): void {
     .alias("remove")
     .description("delete volumes and their data; NAME@ID deletes one orphaned copy")
     .option("--machine <machine>", "delete only the copies on this machine")
-    .option("--orphaned", "delete only the copies that are not in effect")
+    .option("--orphaned", "delete only the orphaned copies")
     .option("--force", "also if the machine is down or units wait for it; they then start empty")
     .addOption(formatOption())
     .action(async (names: string[], given: RemoveVolumeQuery, command: Command) => {
