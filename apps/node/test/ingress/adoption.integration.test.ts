@@ -19,7 +19,7 @@ const key = { id: "key", sealedWith: "cluster" };
 const issued = { source: "acme", origin: "", chain: "chain", key, notBefore: 0, notAfter: 1 };
 
 it.runIf(canWriteToRun)(
-  "leaves the configurations of 0.4.0 and 0.6.0 as they are, until it has a reason to reload",
+  "leaves the configurations of 0.4.0, 0.6.0 and 0.7.0 as they are, until it has a reason to reload",
   async () => {
     const state = await startImageState("m1");
     await state.put("unit", "a.service", { content: UNIT, hash: "a" });
@@ -83,5 +83,13 @@ it.runIf(canWriteToRun)(
     const content = `${UNIT}Ingress=a.example.com/b 1\n`;
     await state.put("unit", "a.service", { content, hash: "b" });
     expect(JSON.stringify(await nextLoad())).toContain("retry_match");
+
+    // This stands for the configuration of 0.7.0, which looks in no such folder.
+    running = JSON.parse(JSON.stringify(current).replaceAll(".single", ""));
+    await startDaemon();
+    expect(JSON.stringify(await nextLoad())).not.toContain("single");
+
+    await state.put("unit", "a.service", { content: UNIT, hash: "a" });
+    expect(await nextLoad()).toEqual(current);
   },
 );

@@ -78,6 +78,7 @@ export async function startCaddy(program: string) {
       held = [],
       waitMs = 600_000,
       dashboard,
+      withoutShortcuts = false,
     } = {},
   ) {
     const readRule = (line) => {
@@ -100,6 +101,7 @@ export async function startCaddy(program: string) {
       settings,
       waitMs,
       dashboard,
+      withoutShortcuts,
       logFile: join(home, "access.log"),
       certificates: new Map(),
       http: `127.0.0.1:${port}`,
@@ -148,6 +150,9 @@ export async function startCaddy(program: string) {
     traits,
     backend,
     serve,
+    /** Gives all routes these backends, without a reload. */
+    setBackends: (addresses: string[]) =>
+      files.update(new Map(routes.map(({ rule }) => [routeFolder(rule), addresses]))),
     get,
     adminSocket: paths.adminSocket,
     gates: paths.gates,

@@ -1,7 +1,11 @@
+import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { join } from "node:path";
 import { freePorts } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { installedBuilds } from "../../../../scripts/tested-programs.mjs";
+import { routeFolder } from "../../src/features/ingress/proxy/backend-files.js";
 import { authService, basic, startCaddy } from "./caddy.js";
 
 describe.each(installedBuilds("caddy"))("Caddy $version", ({ path }) => {
@@ -36,6 +40,38 @@ describe.each(installedBuilds("caddy"))("Caddy $version", ({ path }) => {
       expect(methods).toEqual(["GET", "GET", "GET", "POST"]);
     },
   );
+
+  it("finds a route's only backend without its buckets", async () => {
+    await caddy.serve(["single.test"]);
+    const [{ rule }] = caddy.table().routes;
+    rmSync(join(caddy.home, "backends", routeFolder(rule)), { recursive: true });
+    expect(await caddy.status("single.test")).toBe(200);
+  });
+
+  it.each([false, true])(
+    "follows its backends without a failed request (without shortcuts: %s)",
+    async (withoutShortcuts) => {
+      const [a, b, c] = await Promise.all([1, 2, 3].map(() => caddy.backend()));
+      await caddy.serve(["a.test"], { backends: [a], withoutShortcuts });
+      const answerer = async () => `127.0.0.1:${(await caddy.get("a.test")).seen?.port}`;
+      for (const backends of [[a, b], [b], [c], [a, b, c], [a]]) {
+        const during = Promise.all(Array.from({ length: 20 }, answerer));
+        await caddy.setBackends(backends);
+        const after = await Promise.all(Array.from({ length: 20 }, answerer));
+        expect([a, b, c]).toEqual(expect.arrayContaining(await during));
+        expect(backends).toEqual(expect.arrayContaining(after));
+      }
+      await caddy.setBackends([]);
+      expect(await caddy.status("a.test")).toBe(503);
+    },
+  );
+
+  it("reaches an only backend at an IPv6 address", async ({ skip }) => {
+    await using server = createServer((_request, response) => response.end());
+    await once(server.listen(0, "::1"), "listening").catch(() => skip("needs IPv6"));
+    await caddy.serve(["a.test"], { backends: [`[::1]:${server.address().port}`] });
+    expect(await caddy.status("a.test")).toBe(200);
+  });
 
   it("does not count refused connections as attempts", async () => {
     const { address, methods } = await dying(2);

@@ -52,10 +52,14 @@ export class Caddy {
       if (handler === "authentication") return { status: 401 };
       if (handler === "static_response") return { status: Number(status_code) };
       if (handler !== "vars" || folder === undefined) continue;
-      const [bucket] =
-        this.task.host.disk.find(`${this.#backends}/${folder}`)?.entries.keys() ?? [];
-      return bucket ? { backend: bucket.split(",")[1].split(":")[0] } : { status: 503 };
+      const address = this.#firstFile(`${folder}.single`) ?? this.#firstFile(folder)?.split(",")[1];
+      return address ? { backend: address.split(":")[0] } : { status: 503 };
     }
     return { status: 404 };
+  }
+
+  #firstFile(folder: string): string | undefined {
+    const [name] = this.task.host.disk.find(`${this.#backends}/${folder}`)?.entries.keys() ?? [];
+    return name;
   }
 }

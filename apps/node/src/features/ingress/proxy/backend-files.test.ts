@@ -1,8 +1,8 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { BackendFiles, bucketNames } from "./backend-files.js";
+import { BackendFiles, bucketNames, readBackends } from "./backend-files.js";
 
 const addressesIn = (names) => names.flatMap((name) => name.split(",").slice(1));
 
@@ -27,7 +27,25 @@ it("follows the routes, also from what another process left, and skips invalid a
   );
   const files = new BackendFiles(directory, 0);
   await files.update(new Map([["a", [longest, "../x:80", "{env.HOME}:80"]]]));
-  expect([readdirSync(directory), stored("a")]).toEqual([["a"], [longest]]);
+  expect([readdirSync(directory), stored("a")]).toEqual([["a", "a.single"], [longest]]);
   await files.update(new Map([["a", []]]));
-  expect(stored("a")).toEqual([]);
+  expect([readdirSync(directory), stored("a")]).toEqual([["a"], []]);
+});
+
+it("repeats a backend only while its route has no other", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-backends-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const single = join(directory, "a.single");
+  const files = new BackendFiles(directory, 0);
+  for (const address of ["10.0.0.1:80", "10.0.0.2:80"]) {
+    await files.update(new Map([["a", [address]]]));
+    expect(readdirSync(single)).toEqual([address]);
+  }
+
+  // A daemon that dies between the two folders leaves them different. Caddy may use both.
+  renameSync(join(single, "10.0.0.2:80"), join(single, "10.0.0.3:80"));
+  expect(await readBackends(directory)).toEqual(new Map([["a", ["10.0.0.2:80", "10.0.0.3:80"]]]));
+
+  await new BackendFiles(directory, 0).update(new Map([["a", ["10.0.0.1:80", "10.0.0.2:80"]]]));
+  expect(readdirSync(directory)).toEqual(["a"]);
 });

@@ -16,6 +16,9 @@ const BUCKETS = [..."0123456789abcdef"];
 /** The start of the folder names of routes with affinity. */
 const STICKY = "sticky-";
 
+/** The end of the name of the folder that repeats a route's only backend. */
+export const SINGLE = ".single";
+
 /** Reduces a route's name to 16 hex digits. */
 export function routeId(routeName: string): string {
   return createHash("sha256").update(routeName).digest("hex").slice(0, 16);
@@ -67,6 +70,9 @@ export function isDialable(address: string): boolean {
  *
  * So the addresses are the names of empty files on tmpfs, `ROUTE/BUCKET,ADDRESS,ADDRESS,…`, which
  * Caddy's `file` matcher finds for each request. A rename changes a bucket atomically.
+ *
+ * Most routes have one backend. It is also in `ROUTE.single/ADDRESS`, where Caddy looks first, because
+ * that takes less than half the time. The buckets are complete without it.
  */
 export class BackendFiles {
   readonly #directory: string;
@@ -83,16 +89,23 @@ export class BackendFiles {
   async update(routes: ReadonlyMap<string, readonly string[]>): Promise<void> {
     const written = this.#written ?? (await this.#existing());
     this.#written = undefined;
+    const write = async (folder: string, names: readonly string[]): Promise<void> => {
+      if (written.get(folder) !== names.join("/")) await this.#write(folder, names);
+      written.set(folder, names.join("/"));
+    };
+    const remove = async (folder: string): Promise<void> => {
+      if (!written.delete(folder)) return;
+      await rm(join(this.#directory, folder), { recursive: true, force: true });
+    };
+
     for (const [id, addresses] of routes) {
       const valid = [...new Set(addresses)].filter(isDialable).sort();
-      const names = (id.startsWith(STICKY) ? stickyNames : bucketNames)(valid, this.#offset);
-      if (written.get(id) !== names.join("/")) await this.#write(id, names);
-      written.set(id, names.join("/"));
+      if (valid.length === 1) await write(`${id}${SINGLE}`, valid);
+      else await remove(`${id}${SINGLE}`);
+      await write(id, (id.startsWith(STICKY) ? stickyNames : bucketNames)(valid, this.#offset));
     }
-    for (const id of written.keys()) {
-      if (routes.has(id)) continue;
-      await rm(join(this.#directory, id), { recursive: true, force: true });
-      written.delete(id);
+    for (const folder of written.keys()) {
+      if (!routes.has(ownerOf(folder))) await remove(folder);
     }
     this.#written = written;
   }
@@ -128,14 +141,21 @@ export async function readBackends(directory: string): Promise<Map<string, strin
   const folders = new Map<string, string[]>();
   for (const folder of await readdir(directory)) {
     const names = await readdir(join(directory, folder));
-    const fields = new Set(names.flatMap((name) => name.split(",")));
-    folders.set(folder, [...fields].filter(isDialable));
+    const addresses = names.flatMap((name) => name.split(",")).filter(isDialable);
+    const owner = ownerOf(folder);
+    folders.set(owner, [...new Set([...(folders.get(owner) ?? []), ...addresses])]);
   }
   return folders;
 }
 
+/** Returns the folder with the buckets that a folder belongs to. */
+function ownerOf(folder: string): string {
+  return folder.endsWith(SINGLE) ? folder.slice(0, -SINGLE.length) : folder;
+}
+
+/** A name without a comma has the empty key, so a single backend is also replaced by a rename. */
 function byFirstField(names: readonly string[]): Map<string, string> {
-  return new Map(names.map((name) => [name.slice(0, name.indexOf(",")), name]));
+  return new Map(names.map((name) => [name.slice(0, name.indexOf(",") + 1), name]));
 }
 
 /** Creates a directory that Caddy's user can list, whatever the umask is. */

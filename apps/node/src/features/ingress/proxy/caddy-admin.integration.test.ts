@@ -23,6 +23,8 @@ it.each([
       keepsStreams,
       knowsProxies,
       hasCaPools: knowsProxies,
+      hasFileFallback: knowsProxies,
+      hasMultiRegexp: knowsProxies,
       dropsUnderscores,
       hasIdleTimeouts,
     });

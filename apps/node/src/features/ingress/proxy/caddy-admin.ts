@@ -30,6 +30,10 @@ export interface CaddyTraits {
   readonly knowsProxies: boolean;
   /** It has `ca` in a transport, which replaces the deprecated `root_ca_pool`. */
   readonly hasCaPools: boolean;
+  /** Its `file` matcher has the policy `first_exist_fallback`, which does not open the file it has listed. */
+  readonly hasFileFallback: boolean;
+  /** It has the log filter `multi_regexp`. */
+  readonly hasMultiRegexp: boolean;
   /** It drops request headers with an underscore in their name. Only listed names can be exempted. */
   readonly dropsUnderscores: boolean;
   /** It aborts a transfer that stalls for a minute, unless settings that earlier versions refuse say otherwise. */
@@ -46,6 +50,8 @@ export async function traitsOf(program: string): Promise<CaddyTraits> {
     keepsStreams: isAtLeast("2.7"),
     knowsProxies: isAtLeast("2.8"),
     hasCaPools: isAtLeast("2.8"),
+    hasFileFallback: isAtLeast("2.9"),
+    hasMultiRegexp: isAtLeast("2.11"),
     dropsUnderscores: isAtLeast("2.11.4"),
     hasIdleTimeouts: isAtLeast("2.11.5"),
   };

@@ -3,6 +3,7 @@ import type { IngressSettings } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { KeyPair } from "../certificates/key-pair.js";
 import { isProtected } from "../protection.js";
+import { SINGLE } from "./backend-files.js";
 import type { CaddyTraits } from "./caddy-admin.js";
 import type { ProxyPaths } from "./caddy-unit.js";
 import { clientAddress } from "./client-address.js";
@@ -29,6 +30,8 @@ export interface CaddyInput {
   readonly waitMs: number | undefined;
   /** See {@link lacksResendLimit}. */
   readonly withoutResendLimit?: boolean;
+  /** See {@link lacksShortcuts}. */
+  readonly withoutShortcuts?: boolean;
   /** By route name. */
   readonly logins: ReadonlyMap<string, Login>;
   /** The names of the routes that answer 503 because their protection is unknown. */
@@ -80,12 +83,15 @@ export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
  */
 export function caddyConfig(input: CaddyInput): CaddyConfig {
   const { paths, rules, certificates, thumbprint, settings, traits, waitMs, dashboard } = input;
+  const hasShortcuts = !input.withoutShortcuts;
   const context: RouteContext = {
     backends: paths.backends,
     gates: waitMs === undefined ? undefined : { directory: paths.gates, waitMs },
     client: clientAddress(settings, traits.knowsProxies),
     keepsStreams: traits.keepsStreams,
     limitsResends: !input.withoutResendLimit,
+    findsSingles: hasShortcuts,
+    skipsOpen: hasShortcuts && traits.hasFileFallback,
     verified: dashboard && { route: dashboard.route, tls: verifiedTls(dashboard.ca, traits) },
     guarded: rules.filter(isProtected),
     wholeHosts: new Set(hostsOf(rules.filter(({ path }) => path === "/"))),
@@ -139,7 +145,8 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     },
   };
   const servers = { http, ...(certificates.size > 0 && { https }) };
-  const base: object = { ...bootstrapConfig(paths), logging: logging(logFile) };
+  const uriFilter = pathFilter(hasShortcuts && traits.hasMultiRegexp);
+  const base: object = { ...bootstrapConfig(paths), logging: logging(logFile, uriFilter) };
   return { ...base, apps: { http: { servers }, tls } };
 }
 
@@ -160,6 +167,11 @@ export function lacksResendLimit({ apps }: CaddyConfig): boolean {
   return apps?.http !== undefined && !JSON.stringify(apps.http).includes('"retry_match"');
 }
 
+/** Tells whether a configuration serves routes and spends more time on each request, as up to 0.7.0. */
+export function lacksShortcuts({ apps }: CaddyConfig): boolean {
+  return apps?.http !== undefined && !JSON.stringify(apps.http).includes(`}${SINGLE}"`);
+}
+
 /** Only the first matching route of a group runs. Its handlers answer, or name the backends' folder. */
 function proxyRoutes(
   rules: readonly IngressRule[],
@@ -178,7 +190,7 @@ function proxyRoutes(
 }
 
 /** Neither the access log nor the journal gets headers or a query, which may have credentials. */
-function logging(file: string | undefined): object {
+function logging(file: string | undefined, uriFilter: object): object {
   const unused = ["headers", "tls", "proto", "remote_port"].map((name) => `request>${name}`);
   const encoder = (uri: object): object => {
     const removed = [...unused, "resp_headers"].map((name) => [name, { filter: "delete" }]);
@@ -189,13 +201,23 @@ function logging(file: string | undefined): object {
   const access = {
     include: [ACCESS_LOGGER],
     writer: { output: "file", filename: file, ...rolling },
-    encoder: encoder({ filter: "regexp", regexp: "^[a-zA-Z]+://[^/?]*|\\?.*" }),
+    encoder: encoder(uriFilter),
   };
   // Caddy 2.6 encodes every request for each logger that is on, even if that writes nothing. The
   // reason for a 502 comes from another logger than the proxy's.
   const exclude = [ACCESS_LOGGER, "http.handlers.reverse_proxy"];
   const journal = { level: "WARN", exclude, encoder: encoder({ filter: "delete" }) };
   return { logs: { default: journal, ...(file !== undefined && { access }) } };
+}
+
+/**
+ * Returns a log filter that reduces a request's target to its path. Go tries an alternation at every
+ * character, whereas it skips to the start of each separate pattern.
+ */
+function pathFilter(inSteps: boolean): object {
+  const patterns = ["^[a-zA-Z]+://[^/?]*", "\\?.*"];
+  if (!inSteps) return { filter: "regexp", regexp: patterns.join("|") };
+  return { filter: "multi_regexp", operations: patterns.map((regexp) => ({ regexp })) };
 }
 
 /**

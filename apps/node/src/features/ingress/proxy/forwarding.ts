@@ -1,6 +1,6 @@
 import type { IngressRule } from "@flotilla/units";
 import { routeName } from "../route-table.js";
-import { routeId, SLOTS } from "./backend-files.js";
+import { routeId, SINGLE, SLOTS } from "./backend-files.js";
 import type { ClientAddress } from "./client-address.js";
 
 /** The inputs that all of a machine's routes share. */
@@ -14,6 +14,10 @@ export interface Forwarding {
   readonly keepsStreams: boolean;
   /** If false, a GET may reach its backends as often as a connection is attempted. */
   readonly limitsResends: boolean;
+  /** If false, a route's only backend is found through its buckets. */
+  readonly findsSingles: boolean;
+  /** Caddy can take a file from a listing without opening it. */
+  readonly skipsOpen: boolean;
   /** The name of the route whose backends' certificates are verified, and the settings that do so. */
   readonly verified: { readonly route: string; readonly tls: object } | undefined;
 }
@@ -23,7 +27,19 @@ interface ProxyOptions {
   readonly transport?: object;
   readonly set?: Readonly<Record<string, readonly string[]>>;
   readonly remove?: readonly string[];
+  /** The backend may come from {@link singleLookUp}. */
+  readonly maybeSingle?: boolean;
 }
+
+/** Routes that find a route's backends, and the matchers of which one holds if they did. */
+interface Search {
+  readonly routes: object[];
+  readonly match: object[];
+  readonly maybeSingle: boolean;
+}
+
+/** The name of the file that a `file` matcher has found, after a slash. */
+const FILE_NAME = "{http.matchers.file.relative}";
 
 /** The most requests that wait in one proxy for the backends of all routes. */
 const WAITING_MAX = 4_096;
@@ -55,12 +71,10 @@ export function redirectTo(location: string, status = 308): object {
 /** Returns routes that proxy to the backends in the folder that the variable `route` names. */
 export function forward(shared: Forwarding, rule?: IngressRule): object[] {
   const folder = "{http.vars.route}";
-  const find = rule?.affinity
-    ? stickyLookUp(shared, folder, rule)
-    : lookUp(shared, folder, "backends");
+  const { routes: find, match, maybeSingle } = searchOf(shared, folder, rule);
   const send = {
-    match: [found("backends")],
-    handle: [proxy(shared, "backends", protocolOf(shared, rule))],
+    match,
+    handle: [proxy(shared, "backends", { ...protocolOf(shared, rule), maybeSingle })],
   };
   const refuse = respond(503, "No healthy backend serves this route.\n");
   return [
@@ -97,19 +111,24 @@ export function afterWaiting({ gates }: Forwarding, folder: string, routes: obje
 
 /** Returns routes that find backends as `BackendFiles` describes, and store them in a variable. */
 export function lookUp(
-  { backends }: Forwarding,
+  { backends, skipsOpen }: Forwarding,
   folder: string,
   variable: string,
   preferred: readonly string[] = [],
 ): object[] {
   const glob = `/${folder}/{http.regexp.bucket.1},*`;
+  // A rename between Caddy's listing and its opening hides the file from one attempt. One listing is
+  // atomic if it takes one system call, as it does without the many files of affinity.
+  const attempts =
+    skipsOpen && preferred.length === 0
+      ? onlyListing(glob)
+      : { try_files: [...preferred, glob, glob, glob] };
   return [
     { handle: [{ handler: "vars", bucket: "{http.request.uuid}" }] },
     { match: [capture("bucket", "^(.)")] },
     {
-      // A rename between Caddy's listing and its stat hides the file from one attempt.
-      match: [{ file: { root: backends, try_files: [...preferred, glob, glob, glob] } }],
-      handle: [{ handler: "vars", [variable]: "{http.matchers.file.relative}" }],
+      match: [{ file: { root: backends, ...attempts } }],
+      handle: [{ handler: "vars", [variable]: FILE_NAME }],
     },
   ];
 }
@@ -123,12 +142,14 @@ export function found(variable: string): object {
 export function proxy(
   { client, keepsStreams, limitsResends }: Forwarding,
   variable: string,
-  { transport, set, remove = [] }: ProxyOptions,
+  { transport, set, remove = [], maybeSingle }: ProxyOptions,
 ): object {
   const slots = Array.from({ length: SLOTS }, (_, slot) => slot + 1);
+  // Only one of the two placeholders has a value.
+  const single = maybeSingle ? "{http.vars.single}" : "";
   return {
     handler: "reverse_proxy",
-    upstreams: slots.map((slot) => ({ dial: `{http.regexp.${variable}.${slot}}` })),
+    upstreams: slots.map((slot) => ({ dial: `{http.regexp.${variable}.${slot}}${single}` })),
     // Caddy retries every request whose connection failed. The round robin is shared with other
     // requests, so one of them may pick a dead backend many times.
     load_balancing: {
@@ -183,6 +204,42 @@ function protocolOf({ verified }: Forwarding, rule: IngressRule | undefined): Pr
   const tls = verified?.route === routeName(rule) ? verified.tls : unverified;
   // Caddy 2.11 would send the backend's address instead.
   return { transport: { tls }, set: { Host: ["{http.request.hostport}"] } };
+}
+
+function searchOf(shared: Forwarding, folder: string, rule: IngressRule | undefined): Search {
+  const inBuckets = { match: [found("backends")], maybeSingle: false };
+  if (rule?.affinity) return { ...inBuckets, routes: stickyLookUp(shared, folder, rule) };
+  const routes = lookUp(shared, folder, "backends");
+  return shared.findsSingles ? singleLookUp(shared, folder, routes) : { ...inBuckets, routes };
+}
+
+/** Stores the address of a route's only backend in the variable `single`, or else runs `otherwise`. */
+function singleLookUp(
+  { backends, skipsOpen }: Forwarding,
+  folder: string,
+  otherwise: object[],
+): Search {
+  const attempts = skipsOpen ? onlyListing("*") : { try_files: ["*"] };
+  const clear = { handler: "vars", single: "" };
+  const routes = [
+    { handle: [clear] },
+    {
+      match: [{ file: { root: `${backends}/${folder}${SINGLE}`, ...attempts } }],
+      // Caddy dials `tcp/ADDRESS`, so no pattern has to remove the slash. `resendMatchers` need `backends`.
+      handle: [{ handler: "vars", single: `tcp${FILE_NAME}`, backends: FILE_NAME }],
+    },
+    {
+      match: [{ vars: { single: ["", "tcp/*"] } }],
+      handle: [clear, { handler: "subroute", routes: otherwise }],
+    },
+  ];
+  const match = [{ not: [{ vars: { single: [""] } }] }, found("backends")];
+  return { routes, match, maybeSingle: true };
+}
+
+/** Matches a file without opening it. If there is none, later versions of 2.11 match the glob's own text. */
+function onlyListing(glob: string): object {
+  return { try_files: [glob], try_policy: "first_exist_fallback" };
 }
 
 /** Caddy's own cookie policy hashes the text of `dial`, which here is only a placeholder. */

@@ -39,6 +39,7 @@ import {
   hasOnlyHttpChallenges,
   lacksGates,
   lacksResendLimit,
+  lacksShortcuts,
 } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { enableListenerHandover } from "./closing-listeners.js";
@@ -101,6 +102,8 @@ interface Session extends CaddyTraits {
   withoutGates: boolean;
   /** For the same reason, this stays until a route changes. */
   withoutResendLimit: boolean;
+  /** So does this. */
+  withoutShortcuts: boolean;
   /** The `performance.now()` since which requests can wait. Infinity while its configuration lacks gates. */
   gatedSinceMs: number;
 }
@@ -379,6 +382,7 @@ export class MachineProxy {
     const hasSameRoutes = digest === (session.routes ?? digest);
     session.withoutGates &&= hasSameRoutes;
     session.withoutResendLimit &&= hasSameRoutes;
+    session.withoutShortcuts &&= hasSameRoutes;
     // A replacement may begin during the load.
     const hasGates = !session.withoutGates;
     const dashboard = all.find((route) => routes.isDashboard(route));
@@ -396,6 +400,7 @@ export class MachineProxy {
       onlyHttpChallenges: session.onlyHttpChallenges,
       waitMs: hasGates ? this.#options.waitMs : undefined,
       withoutResendLimit: session.withoutResendLimit,
+      withoutShortcuts: session.withoutShortcuts,
       logins: new Map(
         ids.flatMap(([name, id = ""]) => (logins.has(id) ? [[name, logins.get(id)!]] : [])),
       ),
@@ -509,6 +514,7 @@ export class MachineProxy {
       onlyHttpChallenges: hasOnlyHttpChallenges(running),
       withoutGates,
       withoutResendLimit: lacksResendLimit(running),
+      withoutShortcuts: lacksShortcuts(running),
       gatedSinceMs: withoutGates ? Infinity : -Infinity,
     };
   }
