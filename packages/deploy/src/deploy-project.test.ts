@@ -195,3 +195,14 @@ it.each([
     ]);
   },
 );
+
+it("refuses more than 500 services before it reads the cluster", async () => {
+  const services = Array.from({ length: 501 }, (_, index) => `s${index}: { image: localhost/app }`);
+  const directory = projectWith(`services: { ${services.join(", ")} }`);
+  const { client, read } = hungClient();
+  await expect(planProject(client, { directory })).rejects.toMatchObject({
+    code: "too-large",
+    message: expect.stringContaining("it has 501 services, and the limit is 500"),
+  });
+  expect(read).not.toHaveBeenCalled();
+});

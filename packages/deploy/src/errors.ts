@@ -6,7 +6,7 @@ export type DeployErrorCode =
   | "invalid-argument"
   /** A unit file or a folder of them cannot be loaded. `details` has each problem with its place. */
   | "bad-unit"
-  /** A unit file exceeds the size limit. */
+  /** A unit file exceeds the size limit, or a project has more than 500 services. */
   | "too-large"
   /** The directory has no unit files. */
   | "unknown-unit"

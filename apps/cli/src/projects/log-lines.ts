@@ -4,19 +4,49 @@ import { PlainLog } from "@flotilla/client/internal/status";
 /** The number of additional lines to read for `--tail`, because some are left out. */
 export const TAIL_MARGIN = 100;
 
-/** Yields the lines of one container in plain words: all of them, or the last `count`. */
+/** The most memory for a container's last lines, in bytes. Beyond it, they are read twice. */
+const KEPT_BYTES_MAX = 4 * 1024 * 1024;
+/** The memory that a line takes besides its message. */
+const LINE_BYTES = 300;
+
+type Batches = AsyncIterable<readonly JournalLine[]>;
+
+/**
+ * Yields the lines of one container in plain words: all of them, or the last `count`. `read` reads the
+ * journal, with {@link TAIL_MARGIN} more lines than `count`. It may be called twice.
+ */
 export async function* shownLines(
-  batches: AsyncIterable<readonly JournalLine[]>,
+  read: () => Batches,
   count: number | undefined,
 ): AsyncGenerator<readonly JournalLine[]> {
-  const plain = new PlainLog();
-  const all: JournalLine[][] = [];
-  for await (const batch of batches) {
-    const shown = plainLines(batch, plain);
-    if (count === undefined) yield shown;
-    else all.push(shown);
+  if (count === undefined) return yield* inPlainWords(read());
+
+  // Only the total tells which line comes first.
+  const kept: JournalLine[][] = [];
+  let total = 0;
+  let bytes = 0;
+  for await (const batch of inPlainWords(read())) {
+    total += batch.length;
+    for (const { message } of batch) bytes += LINE_BYTES + message.length;
+    if (bytes <= KEPT_BYTES_MAX) kept.push(batch);
   }
-  if (count) yield all.flat().slice(-count);
+  yield* withoutFirst(total - count, bytes <= KEPT_BYTES_MAX ? kept : inPlainWords(read()));
+}
+
+async function* inPlainWords(batches: Batches): AsyncGenerator<JournalLine[]> {
+  const plain = new PlainLog();
+  for await (const batch of batches) yield plainLines(batch, plain);
+}
+
+async function* withoutFirst(
+  count: number,
+  batches: Batches | readonly JournalLine[][],
+): AsyncGenerator<readonly JournalLine[]> {
+  let left = count;
+  for await (const batch of batches) {
+    if (left < batch.length) yield left > 0 ? batch.slice(left) : batch;
+    left -= batch.length;
+  }
 }
 
 /**
@@ -25,7 +55,7 @@ export async function* shownLines(
  */
 export async function withHiddenLines(
   query: JournalQuery,
-  read: (query: JournalQuery) => AsyncIterable<readonly JournalLine[]>,
+  read: (query: JournalQuery) => Batches,
 ): Promise<JournalQuery> {
   const { lines } = query;
   if (!lines) return query;

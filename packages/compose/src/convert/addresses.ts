@@ -108,8 +108,9 @@ export function addressOptions(context: ServiceContext, key: string): string[] {
   if (ip && mayHaveReplicas(context)) {
     unit.refuse(path, "several replicas cannot share an address", "remove it, or run one replica");
   }
-  const isNeeded = hasUplink(network) || Object.values(project.services).some(hasFixedAddress);
-  const isOmitted = pool !== "" && options.subnets === "not-allowed" && !isNeeded;
+  const isNeeded = (): boolean =>
+    hasUplink(network) || Object.values(project.services).some(hasFixedAddress);
+  const isOmitted = pool !== "" && options.subnets === "not-allowed" && !isNeeded();
   if (isOmitted) report.warn(["networks", key, "ipam"], NOT_ALLOWED, "harmless");
   // No unit of a dialect without subnets is on a macvlan or ipvlan network.
   const hasPool =

@@ -1,6 +1,7 @@
 // Compose files as a source of the pipeline.
 import { markPromiseAsHandled } from "node:util";
 import type { SubmittedDeployment } from "@flotilla/client";
+import { SERVICES_MAX } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 import type { DeployOptions } from "../options.js";
@@ -61,6 +62,7 @@ async function propose(
   settings: UpSettings,
 ): Promise<ComposeProposal> {
   refuseManualJobs(selection);
+  refuseTooManyServices(selection, settings);
   const converted = await readProject(context, selection, settings);
   context.signal?.throwIfAborted();
   await context.requireTurn();
@@ -98,6 +100,17 @@ function refuseManualJobs({ project, names }: Selection): void {
   throw new DeployError("invalid-argument", `cannot start ${job}: it is a job without a schedule`, {
     hint: `flotilla compose run ${job}`,
   });
+}
+
+/** Throws before the conversion if the cluster would refuse the request for its size. */
+function refuseTooManyServices(
+  { project, names, selected }: Selection,
+  { deps }: UpSettings,
+): void {
+  const count = deps || names.length === 0 ? selected.size : new Set(names).size;
+  if (count <= SERVICES_MAX) return;
+  const message = `cannot deploy project ${project.name}: it has ${count} services, and the limit is ${SERVICES_MAX}`;
+  throw new DeployError("too-large", message, { hint: "split it into several projects" });
 }
 
 /** Throws if the cluster cannot run a plan. Adds the consequences that only the client can see. */

@@ -1,5 +1,4 @@
-import { existsSync } from "node:fs";
-import { lstat, readdir } from "node:fs/promises";
+import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import {
   type IgnoreRule,
@@ -8,7 +7,6 @@ import {
   parseIgnoreRule,
 } from "../build/files/ignore.js";
 import { type ByteString, fsPath } from "../system/bytes.js";
-import { ignoreMissing } from "../system/failures.js";
 
 /** Parses `PackPathOptions.omit` for the packed `directory`. */
 export function parseOmitted(directory: string, omit: readonly string[]): IgnoreRule[] {
@@ -32,17 +30,15 @@ export function parseOmitted(directory: string, omit: readonly string[]): Ignore
 }
 
 /** True if a path below `root` gets no entry. An excluded directory stays if an exception keeps a file in it. */
-export async function isOmitted(
+export function isOmitted(
   rules: readonly IgnoreRule[],
   root: ByteString,
   path: ByteString,
-): Promise<boolean> {
+): boolean {
   const relative = path.slice(root.length + 1);
   if (!isIgnored(rules, relative)) return false;
   if (!mayKeepInside(rules, relative)) return true;
-  if (!(await lstat(fsPath(path)).catch(ignoreMissing))?.isDirectory()) return true;
-  for (const name of await readdir(fsPath(path), "latin1")) {
-    if (!(await isOmitted(rules, root, `${path}/${name}`))) return false;
-  }
-  return true;
+  if (!lstatSync(fsPath(path), { throwIfNoEntry: false })?.isDirectory()) return true;
+  const names = readdirSync(fsPath(path), "latin1");
+  return names.every((name) => isOmitted(rules, root, `${path}/${name}`));
 }

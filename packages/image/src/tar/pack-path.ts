@@ -1,12 +1,13 @@
-import type { Stats } from "node:fs";
-import { lstat, open, readdir, readlink, realpath } from "node:fs/promises";
+import { lstatSync, readdirSync, readlinkSync, type Stats } from "node:fs";
+import { realpath } from "node:fs/promises";
+import { encodeTar, type Listing } from "../build/files/content.js";
 import { relativePath } from "../build/files/glob.js";
-import { ImageError } from "../errors.js";
-import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
+import { Pacer } from "../build/files/pacer.js";
+import { type ByteString, fsPath, toBytes } from "../system/bytes.js";
+import { errorCode } from "../system/failures.js";
 import { permissionsOf } from "../system/windows.js";
 import type { TarHeader } from "./header.js";
 import { isOmitted, parseOmitted } from "./omitted-paths.js";
-import { encodeEnd, encodeHeader, encodePadding } from "./writer.js";
 
 /** Options of {@link packPath}. */
 export interface PackPathOptions {
@@ -36,7 +37,8 @@ const CREATED = { mode: 0o755, uid: 0, gid: 0 };
 
 /** Some programs take a time of 0 for a missing file. */
 const FIXED_MTIME = 946_684_800;
-const READ_BYTES = 1024 * 1024;
+
+type Entries = Generator<Listing[number]>;
 
 /**
  * Packs a local file or directory as a tar stream, in byte order of names. Symbolic links inside a
@@ -54,42 +56,47 @@ export async function* packPath(
   const skipped = new Set(skip.map((inner) => `${root}/${toBytes(relativePath(inner))}`));
   const omitted = parseOmitted(path, omit);
   const created = create.map((inner) => `${root}/${toBytes(inner)}`);
-  async function* packChildren(
-    from: ByteString,
-    to: ByteString,
-    found: ByteString[],
-  ): AsyncGenerator<Uint8Array> {
+
+  function* childrenOf(from: ByteString, to: ByteString, found: ByteString[]): Entries {
     const wanted = created
       .filter((one) => one.startsWith(`${from}/`))
       .flatMap((one) => one.slice(from.length + 1).split("/", 1)[0] || []);
     for (const child of [...new Set([...found, ...wanted])].sort()) {
-      if (omitted.length > 0 && (await isOmitted(omitted, root, `${from}/${child}`))) continue;
-      yield* pack(`${from}/${child}`, `${to}/${child}`);
+      if (omitted.length > 0 && isOmitted(omitted, root, `${from}/${child}`)) continue;
+      yield* entriesOf(`${from}/${child}`, `${to}/${child}`);
     }
   }
-  async function* pack(from: ByteString, to: ByteString): AsyncGenerator<Uint8Array> {
-    const stats = await lstat(fsPath(from)).catch((error: NodeJS.ErrnoException) => {
-      if (!created.some((one) => `${one}/`.startsWith(`${from}/`))) throw error;
-      return ifCreated(error);
-    });
-    const header = { ...attributesOf(stats, options), path: to, size: 0 };
-    if (stats === undefined) {
-      yield encodeHeader({ ...header, type: "directory" });
-      yield* packChildren(from, to, []);
+
+  // Synchronous calls cost a tenth of those through the thread pool. `encodeTar` shares the thread.
+  function* entriesOf(from: ByteString, to: ByteString): Entries {
+    const isCreated = created.some((one) => `${one}/`.startsWith(`${from}/`));
+    const stats = statsOf(from, isCreated);
+    const { mode, uid, gid, mtime } = attributesOf(stats, options);
+    if (stats === undefined || stats.isDirectory()) {
+      yield [to, { type: "directory", mode, uid, gid, mtime, size: 0 }];
+      const isEmpty = stats === undefined || skipped.has(from);
+      yield* childrenOf(from, to, isEmpty ? [] : readdirSync(fsPath(from), "latin1"));
     } else if (stats.isSymbolicLink()) {
-      const linkTarget = await readlink(fsPath(from), "latin1");
-      yield encodeHeader({ ...header, type: "symlink", linkTarget });
+      const linkTarget = readlinkSync(fsPath(from), "latin1");
+      yield [to, { type: "symlink", mode, uid, gid, mtime, size: 0, linkTarget }];
     } else if (stats.isFile()) {
-      if (stats.size > 0 && !skipped.has(from)) yield* packFile(from, { ...header, type: "file" });
-      else yield encodeHeader({ ...header, type: "file" });
-    } else if (stats.isDirectory()) {
-      yield encodeHeader({ ...header, type: "directory" });
-      const names = skipped.has(from) ? [] : await readdir(fsPath(from), "latin1");
-      yield* packChildren(from, to, names);
+      const size = skipped.has(from) ? 0 : stats.size;
+      // With an identity, a file that is saved meanwhile is packed with its new size.
+      const hostIdentity = String(stats.ino);
+      yield [to, { type: "file", mode, uid, gid, mtime, size, hostPath: from, hostIdentity }];
     }
   }
-  yield* pack(root, toBytes(name));
-  yield encodeEnd();
+
+  yield* encodeTar(entriesOf(root, `/${toBytes(name)}`), new Pacer(undefined));
+}
+
+function statsOf(path: ByteString, mayBeMissing: boolean): Stats | undefined {
+  try {
+    return lstatSync(fsPath(path));
+  } catch (error) {
+    if (mayBeMissing && errorCode(error) === "ENOENT") return undefined;
+    throw error;
+  }
 }
 
 function attributesOf(
@@ -105,25 +112,4 @@ function attributesOf(
   const mtime = stats && !fixedTimes ? Math.floor(stats.mtimeMs / 1_000) : FIXED_MTIME;
   if (openToAll) return { mode: ((mode >> 6) & 0o7) * 0o111, uid: 0, gid: 0, mtime };
   return { mode, uid, gid, mtime };
-}
-
-/** Takes the size from the open file, because a file that is saved meanwhile may have another. */
-async function* packFile(path: ByteString, header: TarHeader): AsyncGenerator<Uint8Array> {
-  const file = await open(fsPath(path), "r");
-  try {
-    const { size } = await file.stat();
-    yield encodeHeader({ ...header, size });
-    for (let done = 0; done < size;) {
-      const buffer = Buffer.allocUnsafe(Math.min(READ_BYTES, size - done));
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, done);
-      if (bytesRead === 0) {
-        throw new ImageError("invalid-context", `${quote(path)} changed while it was being read`);
-      }
-      done += bytesRead;
-      yield buffer.subarray(0, bytesRead);
-    }
-    yield encodePadding(size);
-  } finally {
-    await file.close();
-  }
 }

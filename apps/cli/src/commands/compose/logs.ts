@@ -78,6 +78,8 @@ export async function logs(
   const { lines } = query;
   const wider = lines === undefined ? query : { ...query, lines: lines + TAIL_MARGIN };
   // A container without a machine, such as a finished job, may have lines on an earlier one.
-  const readers = instances.map(({ name }) => shownLines(linesOf(context, name, wider), lines));
+  const readers = instances.map(({ name }) =>
+    shownLines(() => linesOf(context, name, wider), lines),
+  );
   for await (const batch of batchesInOrder(readers)) await show(batch);
 }

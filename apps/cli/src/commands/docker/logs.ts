@@ -48,8 +48,13 @@ export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""],
     for await (const batch of batches) await printLines(batch, options);
   }
 
+  function readFromStart(): AsyncGenerator<JournalLine[]> {
+    last = undefined;
+    return read(lines === undefined ? {} : { lines: lines + TAIL_MARGIN });
+  }
+
   try {
-    await print(shownLines(read(lines === undefined ? {} : { lines: lines + TAIL_MARGIN }), lines));
+    await print(shownLines(readFromStart, lines));
   } catch (error) {
     const hasNoMachine = ClientError.is(error) && error.code === "not-found";
     // As in Docker, a container that has never started has an empty log.

@@ -15,7 +15,7 @@ const BATCH_LENGTH = 16 * 1024;
 
 function changed({ hostPath }: Entry): ImageError {
   return new ImageError("invalid-context", `${quote(hostPath!)} changed while it was being read`, {
-    hint: "build again, or exclude the file in .dockerignore",
+    hint: "try again; a build can also exclude the file in .dockerignore",
   });
 }
 
