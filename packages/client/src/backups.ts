@@ -9,6 +9,7 @@ import type {
   PostBackupRestore,
   PutBackupSettings,
   RestoredData,
+  RestoreOutcome,
 } from "./api/backups.js";
 import type { Route } from "./api/routes.js";
 import { type CallOptions, call } from "./call.js";
@@ -19,6 +20,15 @@ import { pathOf, type Query } from "./path.js";
 
 /** The node first waits for the repository, for up to two minutes. */
 const REPOSITORY_MS = 150_000;
+
+/** The header of a restore's response that has its ID. */
+export const RESTORE_HEADER = "flotilla-restore";
+
+/** Options of {@link BackupClient.restore}. */
+export interface RestoreOptions extends ProgressOptions {
+  /** Gets the ID for {@link BackupClient.restoreOutcome}, before any data changes. */
+  readonly onStarted?: (id: string) => void;
+}
 
 const BACKEND_VARIABLES: Readonly<Record<string, RegExp>> = {
   s3: /^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|DEFAULT_REGION|PROFILE|SHARED_CREDENTIALS_FILE)$/,
@@ -89,8 +99,21 @@ export class BackupClient {
   }
 
   /** Restores a volume or a project, and keeps the data that it replaces. */
-  restore(request: PostBackupRestore, options?: ProgressOptions): Promise<RestoredData[]> {
-    return this.#follow("POST /flotilla/v1/backups/restore", request, options);
+  async restore(
+    request: PostBackupRestore,
+    { signal, onProgress, onStarted }: RestoreOptions = {},
+  ): Promise<RestoredData[]> {
+    const path = pathOf("POST /flotilla/v1/backups/restore", {});
+    const response = await this.#connection.open({ method: "POST", path, body: request, signal });
+    const id = response.headers[RESTORE_HEADER];
+    if (typeof id === "string") onStarted?.(id);
+    return readOutcome(response, onProgress);
+  }
+
+  /** Returns what became of a restore, also after its connection was lost. */
+  restoreOutcome(id: string, options: CallOptions = {}): Promise<RestoreOutcome> {
+    const input = { ...options, parameters: { id } };
+    return call(this.#connection, "GET /flotilla/v1/backup-restores/:id", input);
   }
 
   /** Returns the saved output of a volume's dump command. The stream fails if it is incomplete. */

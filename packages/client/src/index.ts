@@ -200,7 +200,7 @@ export type {
 export type * from "./api/updates.js";
 export * from "./api/volumes.js";
 export type * from "./api/warnings.js";
-export type { BackupClient } from "./backups.js";
+export type { BackupClient, RestoreOptions } from "./backups.js";
 export { type CallOptions, type Client, createClient } from "./client.js";
 export type { Connection, ConnectionOptions, Request, TlsOptions } from "./connection.js";
 export type { ContainerClient } from "./containers.js";

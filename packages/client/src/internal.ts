@@ -8,7 +8,7 @@ export { POOL_MACHINES_MAX } from "./api/pools.js";
 export { PROJECT_RESOURCE_KINDS } from "./api/projects.js";
 export { API_PREFIX } from "./api/routes.js";
 export { SOURCE_LIMITS } from "./api/sources.js";
-export { backendVariables } from "./backups.js";
+export { backendVariables, RESTORE_HEADER } from "./backups.js";
 export { Client } from "./client.js";
 export { composeCommand } from "./compose-command.js";
 export { Connection, readText, STALE_HEADER } from "./connection.js";

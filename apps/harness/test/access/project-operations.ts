@@ -311,6 +311,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
+    GET /backup-restores/:id,
     GET /backup-dumps/:name, GET /backup-files, GET /backup-files/:name, POST /own-paths/check,
     PUT /networks/:name, DELETE /networks/:name, PUT /git/:name, DELETE /git/:name,
     PUT /kept-identities/:name, DELETE /kept-identities/:name,

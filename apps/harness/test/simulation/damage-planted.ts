@@ -130,4 +130,5 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   acceptedFinding: { name: "1" },
   writtenUpload: { name: `spare/${MACHINE}` },
   backupRestores: { name: "latest" },
+  restoreOutcome: { name: "1" },
 };

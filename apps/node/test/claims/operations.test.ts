@@ -1,9 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
 import { CLAIM_WAIT_MS } from "../../src/state/data/overlap.js";
-import { modelOf, tieOf } from "../../src/state/placement/ties.js";
 import { shop } from "../support/checkpoint-world.js";
 import { service } from "../support/deployment-world.js";
-import { withBackups } from "./backups.js";
+import { startRestore, withBackups } from "./backups.js";
 import { gate, startShop } from "./world.js";
 
 const until = (check: () => unknown) =>
@@ -123,26 +122,6 @@ it("fails a deployment that has waited too long, before it changes anything", as
 }, 120_000);
 
 describe("the restore of a project on two machines", { timeout: 60_000 }, () => {
-  /** Plays the engine, which takes tied units off their machines. */
-  async function startRestore() {
-    const world = await startShop();
-    const { view } = world;
-    const { restore } = await withBackups(world);
-    const tied = () =>
-      [...view.units.keys()].filter((unit) => {
-        const model = modelOf(unit, view, world.models);
-        return model && tieOf(model, view)?.reason.includes("restored");
-      });
-    const stop = view.onChange(() => {
-      for (const unit of tied().filter((one) => view.schedule.has(one))) {
-        void world.remove("schedule", unit).then(() => world.remove("state", `${unit}/m1`));
-      }
-    });
-    const homes = () =>
-      [...view.records.volume.values()].map(({ value, modRevision }) => [value.id, modRevision]);
-    return { ...world, tied, homes, restore: (...edges) => restore(...edges).finally(stop) };
-  }
-
   it("stops units only when all data has arrived, and switches it in one transaction", async () => {
     const world = await startRestore();
     const requests = [];

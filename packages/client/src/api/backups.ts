@@ -180,6 +180,17 @@ export interface RestoredData {
   readonly missing?: MissingFiles;
 }
 
+/** What became of a restore. */
+export interface RestoreOutcome {
+  readonly state: "running" | "done" | "failed";
+  /** The restored data has replaced the earlier data. Only while the state is `running` can that change. */
+  readonly replaced: boolean;
+  /** The result, if the state is `done`. */
+  readonly restored?: RestoredData[];
+  /** The cause, if the state is `failed`. */
+  readonly error?: { readonly message: string; readonly hint?: string };
+}
+
 /** Selects the backup that has a dump or a file. */
 export interface BackupDumpQuery {
   /** The ID of a backup. Default: the newest. */
@@ -251,7 +262,8 @@ export interface BackupRoutes {
   };
   /**
    * Restores data and restarts the units that use it. The data that it replaces is kept. A restore with
-   * consequences that `accept` lacks ends with the error `not-accepted`, before any change.
+   * consequences that `accept` lacks ends with the error `not-accepted`, before any change. The header
+   * `Flotilla-Restore` of the response has the ID of the restore.
    */
   "POST /flotilla/v1/backups/restore": {
     role: "deploy";
@@ -259,6 +271,8 @@ export interface BackupRoutes {
     gives: BackupRestoreEvent;
     stream: "application/x-ndjson";
   };
+  /** Returns what became of one of the last 20 restores, for a client that has lost its connection. */
+  "GET /flotilla/v1/backup-restores/:id": { role: "deploy"; gives: RestoreOutcome };
   /** Streams the saved output of a volume's dump command. The connection is cut if it is incomplete. */
   "GET /flotilla/v1/backup-dumps/:name": {
     role: "deploy";

@@ -10,7 +10,7 @@ import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { printChunks } from "../../standard-streams.js";
-import { explainLostRestore, withResult } from "./reconnect.js";
+import { withOutcome, withResult } from "./reconnect.js";
 import {
   type Environment,
   parseRetention,
@@ -120,8 +120,10 @@ export async function restore(
       note("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
       note("  hint: flotilla backup status shows it until it has ended");
     });
-    const restoring = api.backups.restore({ ...request, ...acceptance }, progress);
-    return await restoring.catch((error: unknown) => explainLostRestore({ api, note }, error));
+    const { onProgress } = progress;
+    return await withOutcome({ api, note }, (onStarted) =>
+      api.backups.restore({ ...request, ...acceptance }, { onProgress, onStarted }),
+    );
   });
   await output.show(restored, restoredText);
   if (restored.some(({ missing }) => missing)) {

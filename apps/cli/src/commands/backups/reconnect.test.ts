@@ -1,6 +1,6 @@
 import { ClientError } from "@flotilla/client";
 import { expect, it, vi } from "vitest";
-import { explainLostRestore, withResult } from "./reconnect.js";
+import { withOutcome, withResult } from "./reconnect.js";
 
 vi.mock("node:timers/promises", () => ({ setTimeout: async () => undefined }));
 
@@ -22,7 +22,7 @@ function answering(...answers) {
     if (answer instanceof Error) throw answer;
     return answer;
   }
-  return { api: { backups: { status } }, note: () => undefined };
+  return { api: { backups: { status, restoreOutcome: status } }, note: () => undefined };
 }
 
 const BEFORE = statusOf({ lastBackupAt: 1 });
@@ -58,9 +58,29 @@ it("passes other errors on, and says whether a lost restore still runs", async (
   const refusal = new ClientError("not-found", "backups are off");
   const refused = withResult(answering(BEFORE), "backup", () => Promise.reject(refusal));
   await expect(refused).rejects.toBe(refusal);
-  await expect(explainLostRestore(answering(), refusal)).rejects.toBe(refusal);
+  await expect(withOutcome(answering(), () => Promise.reject(refusal))).rejects.toBe(refusal);
 
   const running = answering(statusOf({}, ["restore"]));
-  await expect(explainLostRestore(running, LOST)).rejects.toThrow("the cluster continues");
-  await expect(explainLostRestore(answering(BEFORE), LOST)).rejects.toThrow("no restore runs now");
+  await expect(withOutcome(running, lose)).rejects.toThrow("the cluster continues");
+  await expect(withOutcome(answering(BEFORE), lose)).rejects.toThrow("no restore runs now");
+});
+
+function startAndLose(onStarted) {
+  onStarted("1");
+  return lose();
+}
+
+it("waits through an outage for the end of a restore, and returns its result", async () => {
+  const restored = [{ name: "db" }];
+  const refused = new ClientError("unreachable", "refused");
+  const context = answering(refused, { state: "running" }, { state: "done", restored });
+  expect(await withOutcome(context, startAndLose)).toBe(restored);
+});
+
+it.each([
+  [{ state: "failed", replaced: false }, "has replaced no data"],
+  [{ state: "failed", replaced: true }, "has replaced the data, but"],
+  [new ClientError("not-found", "no such restore"), "cannot tell whether"],
+])("says what a lost restore has done to the data: %j", async (answer, text) => {
+  await expect(withOutcome(answering(answer), startAndLose)).rejects.toThrow(text);
 });

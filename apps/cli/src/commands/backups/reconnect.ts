@@ -1,12 +1,15 @@
 // The operations on backups continue without their client. After a lost connection, their status has the result.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type BackupStatus, ClientError } from "@flotilla/client";
+import { type BackupStatus, ClientError, type RestoredData } from "@flotilla/client";
 import { withRetries } from "@flotilla/client/internal";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 
 const POLL_MS = 1_000;
+const CHECK_HINT =
+  "check the data, or repeat the restore; each one keeps the data that it replaces";
 
 type Reporting = Pick<Context, "api" | "note">;
 
@@ -57,9 +60,54 @@ export async function withResult(
   });
 }
 
-/** Throws an error of a restore again. After a lost connection, it says whether the restore still runs. */
-export async function explainLostRestore(context: Reporting, error: unknown): Promise<never> {
-  if (!isLost(error)) throw error;
+/** Runs a restore. If its connection is lost, this waits for its end and reports its outcome. */
+export async function withOutcome(
+  context: Reporting,
+  start: (onStarted: (id: string) => void) => Promise<RestoredData[]>,
+): Promise<RestoredData[]> {
+  let id: string | undefined;
+  try {
+    return await start((given) => {
+      id = given;
+    });
+  } catch (error) {
+    if (!isLost(error)) throw error;
+    return id === undefined ? explainUnansweredRestore(context, error) : awaitOutcome(context, id);
+  }
+}
+
+async function awaitOutcome({ api, note }: Reporting, id: string): Promise<RestoredData[]> {
+  note("Lost the connection; waiting for the result of the restore.");
+  for (;;) {
+    const read = withRetries(() => api.backups.restoreOutcome(id), { isIdempotent: true });
+    const {
+      state,
+      replaced,
+      restored = [],
+      error,
+    } = await read.catch((cause: unknown) => {
+      throw new CliError("cannot tell whether the restore has replaced the data", {
+        details: [printable(messageOf(cause))],
+        hint: CHECK_HINT,
+        cause,
+      });
+    });
+    if (state === "done") return restored;
+    if (state === "failed") {
+      const message = replaced
+        ? "the restore has replaced the data, but has not finished"
+        : "the restore has failed, and has replaced no data";
+      throw new CliError(message, {
+        details: error ? [printable(error.message)] : [],
+        ...(error?.hint && { hint: printable(error.hint) }),
+      });
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+/** Throws for a restore whose connection was lost before its ID arrived. */
+async function explainUnansweredRestore(context: Reporting, error: unknown): Promise<never> {
   if (isRunning(await readStatus(context), "restore")) {
     throw new CliError("lost the connection to the restore, which the cluster continues", {
       hint: "flotilla backup status shows it until it has ended",
@@ -69,7 +117,7 @@ export async function explainLostRestore(context: Reporting, error: unknown): Pr
   throw new CliError(
     "lost the connection to the restore, which may have replaced data; no restore runs now",
     {
-      hint: "check the data, or repeat the restore; each one keeps the data that it replaces",
+      hint: CHECK_HINT,
       cause: error,
     },
   );

@@ -59,6 +59,30 @@ const operation = fields({
   claims: v.exactOptional(v.array(fields({ type: v.string(), resources: v.array(v.string()) }))),
 });
 
+const restoredData = fields({
+  type: v.picklist(["volume", "path"]),
+  name: v.string(),
+  machineName: v.string(),
+  backup: v.string(),
+  time: v.number(),
+  replaced: v.exactOptional(v.string()),
+  removal: v.exactOptional(v.string()),
+  missing: v.exactOptional(
+    fields({ count: v.number(), paths: v.array(v.string()), list: v.string() }),
+  ),
+});
+
+const outcome = fields({
+  /** The manager that directs the restore, and that manager's process. */
+  machine: v.string(),
+  bootId: v.string(),
+  state: v.picklist(["running", "done", "failed"]),
+  /** Set by the transaction that commits the data. */
+  replaced: v.boolean(),
+  restored: v.exactOptional(v.array(restoredData)),
+  error: v.exactOptional(fields({ message: v.string(), hint: v.exactOptional(v.string()) })),
+});
+
 const result = fields({
   /** When the last attempt ended, in milliseconds since the epoch. */
   attemptedAt: v.number(),
@@ -138,6 +162,13 @@ export const BACKUP_KINDS = {
     schema: operation,
     writer: "manager",
     followers: "all",
+  },
+  /** By a random ID, the last restores of volumes and projects. */
+  restoreOutcome: {
+    folder: "restore-outcomes",
+    schema: outcome,
+    writer: "manager",
+    followers: "managers",
   },
   /** By an item's key. They are also kept while backups are off. */
   backupItem: { folder: "backup-items", schema: item, writer: "manager", followers: "managers" },

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { pipeline } from "node:stream/promises";
 import type { BackupFile, PutBackupSettings } from "@flotilla/client";
+import { RESTORE_HEADER } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import * as v from "valibot";
@@ -17,6 +18,7 @@ import { configure, disable } from "./controller/configure.js";
 import { type Director, incompleteSnapshots } from "./controller/director.js";
 import { resume } from "./controller/note-restore.js";
 import { restorable, restore } from "./controller/restore.js";
+import { RecordedRestore, restoreOutcome } from "./controller/restore-outcomes.js";
 import { isNamed, resolveName } from "./controller/select-restore.js";
 import { verify } from "./controller/verify.js";
 import { openRestic } from "./credentials.js";
@@ -131,8 +133,18 @@ export function backupRoutes(router: Router, director: Director): void {
         throw new NodeError("bad-request", "give either a volume or a project");
       }
       await view.refresh();
-      await streamJob(response, (report) => restore(director, body, report));
+      const recorded = await RecordedRestore.begin(director);
+      response.setHeader(RESTORE_HEADER, recorded.id);
+      await streamJob(response, (report) =>
+        recorded.follow(restore(director, body, report, recorded)),
+      );
     })
+    .on(
+      "GET /flotilla/v1/backup-restores/:id",
+      async ({ response, parameters: { id = "" } }) =>
+        sendJson(response, 200, await restoreOutcome(director, id)),
+      manager,
+    )
     .on(
       "GET /flotilla/v1/backup-dumps/:name",
       async ({ response, parameters: { name = "" }, query, signal }) => {

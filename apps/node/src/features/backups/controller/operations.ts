@@ -142,14 +142,8 @@ export class Operations {
   async clearAbandoned(absenceMs: number = ABSENCE_MS): Promise<void> {
     const { view, keys, machineId } = this.#context;
     for (const [lane, { value, createRevision }] of [...view.records.backupOperation]) {
-      const live = view.machines.get(value.machine)?.value;
-      const downSince = view.records.roster.get(value.machine)?.value.downSince ?? 0;
       const isAbandoned =
-        value.machine === machineId
-          ? !this.#running.has(lane)
-          : live === undefined
-            ? Date.now() - downSince >= absenceMs
-            : live.bootId !== value.bootId;
+        value.machine === machineId ? !this.#running.has(lane) : hasStopped(view, value, absenceMs);
       if (!isAbandoned) continue;
       const name = nameOfMachine(view, value.machine);
       const error = `the ${value.type} was interrupted, because flotillad on ${name} stopped`;
@@ -295,6 +289,17 @@ export class Operations {
     }
     return putOp(keys.of("backupResult", key), encodeRecord("backupResult", next));
   }
+}
+
+/** Tells whether a manager's process has been replaced, or its machine has been down for `absenceMs`. */
+export function hasStopped(
+  view: BackupContext["view"],
+  { machine, bootId }: { readonly machine: string; readonly bootId: string },
+  absenceMs: number = ABSENCE_MS,
+): boolean {
+  const live = view.machines.get(machine)?.value;
+  if (live !== undefined) return live.bootId !== bootId;
+  return Date.now() - (view.records.roster.get(machine)?.value.downSince ?? 0) >= absenceMs;
 }
 
 function stored({ operation, resources }: Claim): { type: string; resources: string[] } {

@@ -52,6 +52,7 @@ import { isInPlace, planRestore, type Step, unitsOf } from "./plan-restore.js";
 import { awaitRestarts, expectedToRun, type RestartedUnit } from "./restarted-units.js";
 import { disksOf } from "./restore-disks.js";
 import { withJournals } from "./restore-journals.js";
+import type { RecordedRestore } from "./restore-outcomes.js";
 import { isNamed, isOfProject, resolveName } from "./select-restore.js";
 
 /** Returns the newest good snapshot of each item of this cluster, or those as of a backup. */
@@ -85,6 +86,7 @@ export async function restore(
   director: Director,
   request: PostBackupRestore,
   report: Report,
+  recorded: RecordedRestore,
 ): Promise<RestoredData[]> {
   const { view, closing } = director;
   const { credentials } = requireSettings(view);
@@ -93,7 +95,7 @@ export async function restore(
   const snapshots = restorableAmong(director, all, request.backup);
   await director.data.places.refresh();
   const sources = await withEnclosed(director, restic, snapshots, request);
-  const done = await restoreSnapshots(director, restic, sources, all, request, report);
+  const done = await restoreSnapshots(director, restic, sources, all, request, report, recorded);
   // The claim on the data has ended, so a slow start holds up no other operation.
   await awaitRestarts(director, done.restarted, { signal: closing, report });
   return done.restored;
@@ -136,6 +138,7 @@ export async function restoreSnapshots(
   all: readonly Snapshot[],
   request: PostBackupRestore,
   report: Report,
+  recorded?: RecordedRestore,
 ): Promise<Restore> {
   const { view, operations, projects } = director;
   const { credentials, lineage } = requireSettings(view);
@@ -187,6 +190,7 @@ export async function restoreSnapshots(
   const claim = { operation: "restore", resources } as const;
   const intent = { type: "restore", credentials, machines, results: [], claim };
   return await operations.run(intent, report, async (given) => {
+    recorded?.requireRunning();
     using interruption = watchInterruption(view, { ...claim, holder: given.holder });
     const operation = { ...given, signal: AbortSignal.any([given.signal, interruption.signal]) };
     for (const { type, name, owner } of project === undefined ? [] : steps) {
@@ -198,7 +202,7 @@ export async function restoreSnapshots(
       director,
       steps.flatMap((step) => usersOf(director, map, step)),
     );
-    const { earlier, missing } = await replaceAll(director, steps, request, operation);
+    const { earlier, missing } = await replaceAll(director, steps, request, operation, recorded);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
       const isFolder = isFolderProject(project, projects);
@@ -253,6 +257,7 @@ async function replaceAll(
   steps: readonly Step<Snapshot>[],
   { skipDamaged = false }: PostBackupRestore,
   operation: Operation,
+  recorded: RecordedRestore | undefined,
 ): Promise<Replaced> {
   const { view, data } = director;
   const id = newCopyId();
@@ -278,6 +283,7 @@ async function replaceAll(
       ...steps.flatMap((step) => resultWrites(director, step)),
       ...jobWrites(director, steps),
       ...announce(director, restoreNews(steps)),
+      ...(recorded ? [recorded.replacedOp()] : []),
     ],
     report: (text) => void operation.report({ type: "status", text }),
     async stage(target, record) {

@@ -218,6 +218,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/backups": "refused",
   "POST /flotilla/v1/backups/verify": "refused",
   "POST /flotilla/v1/backups/restore": "refused",
+  "GET /flotilla/v1/backup-restores/:id": "refused",
   "GET /flotilla/v1/backup-dumps/:name": "refused",
   "GET /flotilla/v1/backup-files": "refused",
   "GET /flotilla/v1/backup-files/:name": "refused",
