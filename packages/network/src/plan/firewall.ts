@@ -47,18 +47,18 @@ interface Facts extends HostState {
  * behind unreferenced chains and sets of an earlier state, which `HostNetwork` deletes.
  */
 export function planFirewall(state: HostState): string {
+  checkState(state);
   const table = planTable(state);
   const unknown = new Map([...table.keys()].map((id) => [id, undefined]));
   return withTable(planUpdate(unknown, table).commands);
 }
 
 /**
- * Returns the table for a state. The shared chains look up containers, services and machines in sets
- * and maps, so neither a packet's path nor an update grows with their number. Without `transit`, the
- * host is a router.
+ * Returns the table for a state that has passed `checkState`. The shared chains look up containers, services
+ * and machines in sets and maps, so neither a packet's path nor an update grows with their number. Without
+ * `transit`, the host is a router.
  */
 export function planTable(state: HostState, transit?: AllowedTransit): Table {
-  checkState(state);
   const gateway = gatewayAddress(state.subnet);
   const facts: Facts = { ...state, gateway, local: localContainers(state) };
   const restrictions = peerRestrictions(state.peers, facts.local);

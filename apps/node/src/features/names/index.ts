@@ -9,11 +9,11 @@ import { NodeError } from "../../errors.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
-import { type Network, networkFeature, reachableResolvers } from "../network/index.js";
+import { type Network, networkFeature, PlanCache, reachableResolvers } from "../network/index.js";
 import { DroppedQueries } from "./dropped-queries.js";
 import { NameService } from "./name-service.js";
 import { networkCheckRoutes } from "./network-check.js";
-import type { Update } from "./protocol.js";
+import type { ServerState } from "./protocol.js";
 import { nameTable, type TableSource } from "./table.js";
 
 export { NETWORK_CHECK_ROUTE, type PathCheck } from "./network-check.js";
@@ -59,11 +59,19 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
     writeFile(usedFile, "", () => undefined);
   };
 
+  const plans = new PlanCache();
+  const state = (): ServerState => ({
+    table: plans.pass((planPart) => nameTable(sourceOf(context, network), planPart)),
+    ...(records?.listed && {
+      cluster: { records: [...records.records], revision: records.revision },
+    }),
+    pids: [...pids.values()],
+  });
+
   network.onGateway(async (address) => {
     await service?.close();
     if (!context.member.isWorker || existsSync(usedFile)) followRecords();
     const [forward, pidFile] = [config["dns-forward"], join(directory.path, "names.pid")];
-    const state = (): Update => stateOf(context, network, records, [...pids.values()]);
     const listen = { address, port: DNS_PORT, overflowPort: DNS_OVERFLOW_PORT };
     const settings = { ...listen, domain, forward, pidFile };
     dropped = new DroppedQueries(listen, config.name);
@@ -125,23 +133,17 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
   };
 }
 
-function stateOf(
+function sourceOf(
   { view, models, machineId }: FeatureContext,
   network: MachineNetwork,
-  cache: RecordCache | undefined,
-  pids: readonly number[],
-): Update {
+): TableSource {
   const dnsOf: TableSource["dnsOf"] = (unit, address) => {
     const file = fileOn(view, unit, machineId);
     const dns = file && attachmentOf(models.get(unit, file).model)?.dns;
     const resolvers = reachableResolvers(dns?.servers ?? [], file?.content ?? "", address);
     return { resolvers, search: dns?.search ?? [] };
   };
-  return {
-    table: nameTable({ view, machineId, local: network.local(), dnsOf }),
-    ...(cache?.listed && { cluster: { records: [...cache.records], revision: cache.revision } }),
-    pids,
-  };
+  return { view, machineId, local: network.local(), dnsOf };
 }
 
 /** The network loads its attachments in the background, so a report may have come too early. */

@@ -14,6 +14,8 @@ import {
   WANTS_RECORDS,
 } from "./protocol.js";
 import { Responder } from "./responder.js";
+import type { NameTable } from "./table.js";
+import { withChanges } from "./table-changes.js";
 
 /** How often a server without a daemon checks that it is still needed, in milliseconds. */
 const CHECK_MS = 100;
@@ -23,14 +25,18 @@ const FINISH_MS = 5_000;
 const settings = JSON.parse(process.argv[2] ?? "") as ServerSettings;
 let responder: Responder | undefined;
 let listeners: Listeners | undefined;
+let table: NameTable | undefined;
 let pids: readonly number[] = [];
 
 /** The server listens only once it has names, because it takes over from one that has them. */
-async function apply({ table, cluster, pids: running = pids }: Update): Promise<void> {
+async function apply({ table: changes, cluster, pids: running = pids }: Update): Promise<void> {
   responder ??= new Responder(settings, () =>
     process.send?.(WANTS_RECORDS, undefined, {}, () => {}),
   );
-  if (table) responder.setTable(table);
+  if (changes) {
+    table = withChanges(table, changes);
+    responder.setTable(table);
+  }
   if (cluster) responder.setClusterRecords(cluster);
   pids = running;
   if (listeners !== undefined) return;

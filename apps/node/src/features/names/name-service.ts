@@ -1,6 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import type { Counts, ServerSettings, Update } from "./protocol.js";
+import type { Counts, ServerSettings, ServerState } from "./protocol.js";
 import { ServerProcess } from "./server-process.js";
 
 /** Changes within this time are sent together, in milliseconds. */
@@ -13,7 +13,7 @@ export class NameService {
   /** The reason why the server does not work, if it does not. */
   problem: string | undefined;
   readonly #settings: ServerSettings;
-  readonly #state: () => Update;
+  readonly #state: () => ServerState;
   readonly #onWantsRecords: () => void;
   readonly #log: Logger;
   #server: ServerProcess | undefined;
@@ -26,7 +26,7 @@ export class NameService {
 
   constructor(
     settings: ServerSettings,
-    state: () => Update,
+    state: () => ServerState,
     onWantsRecords: () => void,
     log: Logger,
   ) {
@@ -72,7 +72,7 @@ export class NameService {
     try {
       const state = this.#state();
       // A machine that has never run a container needs no server.
-      if (this.#server !== undefined || state.table?.clients.length) {
+      if (this.#server !== undefined || state.table.clients.length > 0) {
         this.#server ??= this.#start();
         const wantsCounts = this.#wantsCounts;
         this.#wantsCounts = false;

@@ -1,6 +1,7 @@
 import type { ListenSettings } from "./listeners.js";
 import type { ResponderSettings } from "./responder.js";
 import type { ClusterRecords, NameTable } from "./table.js";
+import type { TableChanges } from "./table-changes.js";
 
 /** The argument of the name server's process. */
 export interface ServerSettings extends ResponderSettings, ListenSettings {
@@ -8,12 +9,17 @@ export interface ServerSettings extends ResponderSettings, ListenSettings {
   readonly pidFile: string;
 }
 
-/** A message from the daemon to the name server. An absent part is unchanged. */
-export interface Update {
-  readonly table?: NameTable;
+/** The state that a name server answers with. No part of it is changed in place. */
+export interface ServerState {
+  readonly table: NameTable;
   readonly cluster?: ClusterRecords;
   /** The main processes of the containers. Without a daemon, the server runs while one of them does. */
-  readonly pids?: readonly number[];
+  readonly pids: readonly number[];
+}
+
+/** A message from the daemon to the name server. An absent part is unchanged. */
+export interface Update extends Partial<Omit<ServerState, "table">> {
+  readonly table?: TableChanges;
 }
 
 /** The counts of a name server since its start, each by source address. */

@@ -11,12 +11,32 @@ import { nameServersIn, searchDomainsIn } from "./resolvers.js";
 import { Responder } from "./responder.js";
 
 const on = (name, ...aliases) => ({ name, aliases, internal: false });
-const instance = (last, name, networks, healthy = true) => ({
+const instance = (last, name, aliases, healthy = true) => ({
   address: `10.210.1.${last}`,
   names: [name],
-  networks,
+  aliases,
   healthy,
 });
+
+const FRONT = {
+  name: "Front",
+  instances: [instance(2, "web-1", ["web"]), instance(3, "web-2", ["web"], false)],
+  services: [["web", "10.210.250.1"]],
+};
+const BACK = {
+  name: "back",
+  instances: [instance(2, "web-1", ["web"]), instance(4, "db", ["db", "fresh"], false)],
+  services: [
+    ["web", "10.210.250.2"],
+    ["db", "10.210.250.3"],
+    ["stopped", "10.210.250.4"],
+  ],
+};
+const OTHER = {
+  name: "other",
+  instances: Array.from({ length: 150 }, (_, i) => instance(100 + i, `n${i}`, ["many"])),
+  services: [],
+};
 
 /** The clients have loopback addresses, so that the test can send from them. */
 const TABLE = {
@@ -24,18 +44,7 @@ const TABLE = {
     { address: "127.0.0.2", networks: [on("Front"), on("back")], links: [], resolvers: [] },
     { address: "127.0.0.3", networks: [on("other")], links: [], resolvers: [] },
   ],
-  instances: [
-    instance(2, "web-1", [on("Front", "web"), on("back", "web")]),
-    instance(3, "web-2", [on("Front", "web")], false),
-    instance(4, "db", [on("back", "db", "fresh")], false),
-    ...Array.from({ length: 150 }, (_, i) => instance(100 + i, `n${i}`, [on("other", "many")])),
-  ],
-  services: [
-    ["Front/web", "10.210.250.1"],
-    ["back/web", "10.210.250.2"],
-    ["back/db", "10.210.250.3"],
-    ["back/stopped", "10.210.250.4"],
-  ],
+  networks: [FRONT, BACK, OTHER],
   range: "10.210.0.0/16",
 };
 
@@ -113,8 +122,12 @@ it("forwards other names, to the container's own DNS= if it has one", async () =
 
 it("sends the name of a stopped container to no other resolver, also not in a search domain", async () => {
   const [first, second] = TABLE.clients.map((client) => ({ ...client, search: ["Test."] }));
-  const containers = ["back/www", "back/shop_db_1", "Front/web-1"];
-  const { from } = await start({ ...TABLE, clients: [first, second], containers });
+  const networks = [
+    { ...FRONT, containers: ["web-1"] },
+    { ...BACK, containers: ["www", "shop_db_1"] },
+    OTHER,
+  ];
+  const { from } = await start({ ...TABLE, clients: [first, second], networks });
   const [ask, other] = [from(first.address), from(second.address)];
   // The upstream resolver has an address for the first name, and refuses the second.
   expect([await ask("WWW.test"), await ask("shop_db_1.back")]).toEqual(["ENOTFOUND", "ENOTFOUND"]);
@@ -135,7 +148,7 @@ it("answers a repeated query from the present names", async () => {
   const ask = from("127.0.0.2");
   expect([await ask("db"), await ask("db")]).toEqual([["10.210.250.3"], ["10.210.250.3"]]);
   expect(await from("127.0.0.3")("db")).toBe("ENOTFOUND");
-  responder.setTable({ ...TABLE, services: [["back/db", "10.210.250.9"]] });
+  responder.setTable({ ...TABLE, networks: [{ ...BACK, services: [["db", "10.210.250.9"]] }] });
   expect(await ask("db")).toEqual(["10.210.250.9"]);
 });
 

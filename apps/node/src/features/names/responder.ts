@@ -61,7 +61,7 @@ export class Responder {
   readonly #waiting = new FairShare(WAITING_MAX);
   /** Replaced when the names change. */
   #cache = new ResponseCache();
-  #names = new Names({ clients: [], instances: [], services: [], range: undefined });
+  #names = new Names({ clients: [], networks: [], range: undefined });
   #cluster: ResponderState;
   /** The cluster as a confined container sees it. Its project cannot declare a service. */
   readonly #hidden: ResponderState;

@@ -2,13 +2,16 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import {
   type Acknowledgement,
   type Counts,
   type ServerSettings,
+  type ServerState,
   type Update,
   WANTS_RECORDS,
 } from "./protocol.js";
+import { changesOf } from "./table-changes.js";
 
 /** A server that takes longer to start or to apply an update is replaced, in milliseconds. */
 const ANSWER_MS = 30_000;
@@ -22,8 +25,8 @@ export class ServerProcess {
   readonly #child: ChildProcess;
   readonly #answers = new EventEmitter();
   readonly #gone = new AbortController();
-  /** The parts of the last update as JSON, so that only changed parts are sent. */
-  readonly #sent = new Map<string, string>();
+  /** The state of the last update, so that only changed parts are sent. */
+  #sent: ServerState | undefined;
 
   constructor(settings: ServerSettings, onWantsRecords: () => void) {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
@@ -51,16 +54,14 @@ export class ServerProcess {
   }
 
   /** Resolves when the server answers with this state. Do not call it again before that. */
-  async update(state: Update, { wantsCounts = false } = {}): Promise<void> {
-    const changed = Object.entries(state).filter(([part, value]) => {
-      const json = JSON.stringify(value);
-      return json !== this.#sent.get(part) && this.#sent.set(part, json);
-    });
-    if (changed.length === 0 && !wantsCounts) return;
+  async update(state: ServerState, { wantsCounts = false } = {}): Promise<void> {
+    const update = updateBetween(this.#sent, state);
+    this.#sent = state;
+    if (Object.keys(update).length === 0 && !wantsCounts) return;
     const { signal } = this.#gone;
     const late = setTimeout(() => this.#child.kill("SIGKILL"), ANSWER_MS).unref();
     try {
-      this.#child.send(Object.fromEntries(changed), () => {});
+      this.#child.send(update, () => {});
       const [answer] = (await once(this.#answers, "answer", { signal })) as [Acknowledgement];
       if (answer.error !== undefined) throw new Error(answer.error);
       this.counts = answer.counts;
@@ -77,4 +78,13 @@ export class ServerProcess {
     if (this.#child.connected) this.#child.disconnect();
     this.#child.unref();
   }
+}
+
+function updateBetween(sent: ServerState | undefined, state: ServerState): Update {
+  const { table, cluster, pids } = state;
+  return {
+    ...(!isDeepStrictEqual(sent?.table, table) && { table: changesOf(sent?.table, table) }),
+    ...(cluster && !isDeepStrictEqual(sent?.cluster, cluster) && { cluster }),
+    ...(!isDeepStrictEqual(sent?.pids, pids) && { pids }),
+  };
 }

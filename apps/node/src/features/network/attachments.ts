@@ -16,13 +16,22 @@ export type Attachment = Records["attachment"] & {
   readonly machine: string;
 };
 
-/** Returns the attachments on machines that are up, except those outside their machine's subnet. */
+/** The attachment of each record of a view. */
+const LOCATED = new WeakMap<object, Attachment>();
+
+/**
+ * Returns the attachments on machines that are up, except those outside their machine's subnet. An unchanged
+ * record gives the same object each time.
+ */
 export function liveAttachments(view: NetworkView): Attachment[] {
   const found: Attachment[] = [];
-  for (const [key, { value }] of view.records.attachment) {
-    const [unit = "", machine = ""] = key.split("/");
-    const counts = view.machines.has(machine) && isInOwnSubnet(view, machine, value.address);
-    if (counts) found.push({ ...value, unit, machine });
+  for (const [key, record] of view.records.attachment) {
+    const attachment = LOCATED.getOrInsertComputed(record, () => {
+      const [unit = "", machine = ""] = key.split("/");
+      return { ...record.value, unit, machine };
+    });
+    const { machine, address } = attachment;
+    if (view.machines.has(machine) && isInOwnSubnet(view, machine, address)) found.push(attachment);
   }
   return found;
 }
@@ -90,7 +99,8 @@ export function networkRevision(
 
 /** Subnets are always /24. */
 function subnetPrefix(view: NetworkView, machine: string): string | undefined {
-  return view.records.subnet.get(machine)?.value.subnet.replace(/\d+\/\d+$/, "");
+  const subnet = view.records.subnet.get(machine)?.value.subnet;
+  return subnet?.slice(0, subnet.lastIndexOf(".") + 1);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "@flotilla/internal";
 import type { HostNetwork, HostState } from "@flotilla/network";
 import type { Logger } from "pino";
@@ -64,11 +65,16 @@ export class HostSync {
     try {
       const state = desired();
       if (state === undefined) return;
-      // The usual cause of a failure is a link that vanished between the listing and the change.
-      await host.apply(state, { repair }).catch(() => host.apply(state, { repair: true }));
-      this.applied = state;
-      this.failure = undefined;
-      void this.#flushes.run();
+      const isCurrent = this.failure === undefined && isDeepStrictEqual(state, this.applied);
+      if (repair || !isCurrent) {
+        // The usual cause of a failure is a link that vanished between the listing and the change.
+        await host.apply(state, { repair }).catch(() => host.apply(state, { repair: true }));
+      }
+      if (!isCurrent) {
+        this.applied = state;
+        this.failure = undefined;
+        void this.#flushes.run();
+      }
       await onApplied(state);
     } catch (error) {
       const reason = messageOf(error);
@@ -83,7 +89,7 @@ export class HostSync {
   async #flush(): Promise<void> {
     const { host, log } = this.#options;
     const [before, after] = [this.#flushed, this.applied!];
-    if (JSON.stringify(before) === JSON.stringify(after)) return;
+    if (before === after) return;
     this.#flushed = after;
     const task = backgroundTask(log, "delete stale connections");
     try {

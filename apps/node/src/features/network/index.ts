@@ -47,12 +47,14 @@ export {
 export { releaseHost } from "./availability.js";
 export { declaredPorts } from "./declared-ports.js";
 export type { MachineNetwork } from "./machine-network.js";
+export { type NetworkRecords, recordsByNetwork } from "./network-records.js";
+export { PLAN_AGAIN, PlanCache, type PlanPart } from "./plan-cache.js";
 export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
 export { usedNetworks } from "./subnets/known-subnets.js";
 export { namedNetworks } from "./subnets/routes.js";
-export { derivedNames, isUnitAddressKey, keptName, unitAddresses } from "./unit-addresses.js";
+export { derivedNames, isUnitAddressKey, keptName, unitAddress } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
 export { ROUTED_PORTS, type RoutedPort, requireNetworks };
 

@@ -13,11 +13,12 @@ import { switchesOf } from "../../state/rollouts/replacements.js";
 import type { AttachRequest } from "./attach-request.js";
 import { ChangeBatches } from "./change-batches.js";
 import { explained } from "./explained.js";
-import { hostStateOf } from "./host-state.js";
+import { hostStateOf, type LocalFacts } from "./host-state.js";
 import { HostSync } from "./host-sync.js";
 import type { LocalAttachments } from "./local-attachments.js";
 import { loadWireguard, peerRecord, storeEndpoints, type Wireguard } from "./own-peer.js";
 import { Pauses } from "./pauses.js";
+import { PlanCache } from "./plan-cache.js";
 import {
   type OwnRecords,
   RecordPublisher,
@@ -70,6 +71,7 @@ export class NetworkSync {
   readonly #publisher: RecordPublisher;
   readonly #batches: ChangeBatches;
   readonly #knownSubnets: KnownSubnets;
+  readonly #plans = new PlanCache();
   readonly #retryDelay = new RetryDelay(RETRY_MS);
   #host: HostNetwork | undefined;
   #kernel: HostSync | undefined;
@@ -297,7 +299,7 @@ export class NetworkSync {
     const { view, machineId, config, attachments } = this.#options;
     this.#passedSubnets = this.#knownSubnets.list();
     this.#passedPorts = this.#options.routedPorts();
-    return hostStateOf(view, {
+    const local: LocalFacts = {
       routedPorts: this.#passedPorts,
       machineId,
       mtu: config["network-mtu"] === "auto" ? undefined : Number(config["network-mtu"]),
@@ -315,7 +317,8 @@ export class NetworkSync {
           unreachable: this.tunnel.unreachable,
           nowMs: Date.now(),
         }),
-    });
+    };
+    return this.#plans.pass((planPart) => hostStateOf(view, local, planPart));
   }
 
   async #onApplied(state: HostState): Promise<void> {

@@ -3,7 +3,7 @@ import { START_TIMEOUT_MS } from "../../state/placement/arrivals.js";
 import type { Replacement } from "../../state/rollouts/replacements.js";
 import type { Attachment, NetworkView } from "./attachments.js";
 import { collide, type HostPorts } from "./host-ports.js";
-import { serviceKeysOf, servicesOf } from "./host-state.js";
+import { serviceKeysOf, servicesOf } from "./services.js";
 import { WaitDeadlines } from "./wait-deadlines.js";
 
 /** The attachment of a container or pod that is being replaced. */
@@ -138,7 +138,8 @@ function isOpen({ healthy, listens }: Attachment): boolean {
 /** Returns the addresses of the services that have no open container, by `NETWORK/ALIAS`. */
 function unservedAddresses({ view, attachments, unreachable }: PauseFacts): Map<string, string> {
   const unserved = new Map<string, string>();
-  for (const [key, { address, backends }] of servicesOf(view, attachments, unreachable)) {
+  const services = servicesOf(view.records.serviceAddress, attachments, unreachable);
+  for (const [key, { address, backends }] of services) {
     if (!backends.some(isOpen)) unserved.set(key, address);
   }
   return unserved;

@@ -4,7 +4,7 @@ import type { Router } from "../../api/router.js";
 import { outsideAddressOf } from "../../state/membership/distant.js";
 import type { Ownership } from "../projects/index.js";
 import { liveAttachments, type NetworkView } from "./attachments.js";
-import { servicesOf } from "./host-state.js";
+import { servicesOf } from "./services.js";
 import { networkSettings } from "./settings.js";
 import type { PoolSource } from "./subnets/known-pools.js";
 import { namedNetworks } from "./subnets/routes.js";
@@ -44,7 +44,9 @@ function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): Netwo
     };
   });
   const attachments = liveAttachments(view).sort(by(({ unit, machine }) => `${unit} ${machine}`));
-  const services = [...servicesOf(view, attachments, unreachable)].sort(by(([key]) => key));
+  const services = [...servicesOf(view.records.serviceAddress, attachments, unreachable)].sort(
+    by(([key]) => key),
+  );
   return {
     ...(settings && { range: settings.range }),
     backend,

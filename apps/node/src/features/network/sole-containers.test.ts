@@ -9,15 +9,14 @@ const member = (unit, address, name, ...aliases) => ({
 });
 
 it("knows the only container of a service by the address of the service's name", () => {
-  const found = soleContainers([
+  const members = [
     member("shop-db@1.service", "a", "shop_default", "sql", "db", "shop-sql"),
     member("shop-web@1.service", "b", "shop_default", "web"),
     member("shop-web@2.service", "c", "shop_default", "web"),
-  ]);
-  expect(found).toEqual([
+  ];
+  expect(soleContainers({ name: "shop_default", members })).toEqual([
     {
       address: "a",
-      network: "shop_default",
       service: "shop_default/db",
       synonyms: ["shop_default/shop-sql"],
     },
@@ -25,7 +24,8 @@ it("knows the only container of a service by the address of the service's name",
 });
 
 it("never lets a name stand for one that another project may have too", () => {
-  const [found] = soleContainers([member("shop-web@1.service", "a", "proxy", "web", "shop-web")]);
+  const members = [member("shop-web@1.service", "a", "proxy", "web", "shop-web")];
+  const [found] = soleContainers({ name: "proxy", members });
   expect(found).toMatchObject({ service: "proxy/web", synonyms: [] });
 });
 

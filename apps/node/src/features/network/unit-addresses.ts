@@ -7,6 +7,7 @@ import { attachmentOf, containerHostName } from "@flotilla/units/internal";
 import { podmanName } from "../../state/units/podman-name.js";
 import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { NetworkView } from "./attachments.js";
+import type { NetworkRecords } from "./network-records.js";
 import { pooledNetworks } from "./subnets/pins.js";
 
 /** No alias has a colon, so no other container can become a backend of a unit's address. */
@@ -22,17 +23,9 @@ export function isUnitAddressKey(key: string): boolean {
   return key.includes(`/${PREFIX}`);
 }
 
-/** Returns a unit's lasting addresses by network. Most units have none. */
-export function unitAddresses(
-  { records }: NetworkView,
-  { unit, networks }: { readonly unit: string; readonly networks: readonly { name: string }[] },
-): Record<string, string> {
-  return Object.fromEntries(
-    networks.flatMap(({ name }) => {
-      const record = records.serviceAddress.get(unitAddressKey(name, unit));
-      return record === undefined ? [] : [[name, record.value.address]];
-    }),
-  );
+/** Returns a unit's lasting address on a network. Most units have none. */
+export function unitAddress({ name, addresses }: NetworkRecords, unit: string): string | undefined {
+  return addresses.get(unitAddressKey(name, unit))?.value.address;
 }
 
 /** Returns the keys of the addresses that a unit needs. */

@@ -4,7 +4,7 @@ import { startImageState } from "../../../../test/support/image-state.js";
 import { unitHash } from "../../../state/writes/registry.js";
 import { Names } from "../../names/names.js";
 import { nameTable } from "../../names/table.js";
-import { servicesOf } from "../host-state.js";
+import { servicesOf } from "../services.js";
 import { NetworkController } from "./network-controller.js";
 
 const PEER = { endpoint: "10.0.0.1", addresses: [], controlPorts: [], routes: [] };
@@ -65,7 +65,9 @@ it("keeps the names of a folder's container at one address, also between its run
     expect(lookUp(name, single, second)).toEqual(lasting);
     expect(lookUp(name, single)).toEqual(lasting);
   }
-  const services = [...servicesOf(view, [single, second], new Set()).values()];
+  const services = [
+    ...servicesOf(view.records.serviceAddress, [single, second], new Set()).values(),
+  ];
   expect(services).toEqual([{ address: lasting[0], backends: [second] }]);
 
   // A server may bind its own name.
