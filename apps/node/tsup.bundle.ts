@@ -109,3 +109,15 @@ export const gitProgram: Options = {
   footer: {},
   esbuildPlugins: [],
 };
+
+/**
+ * The processes that a machine starts for its containers. As ES modules, they take twice as long to load:
+ * an import of node:http alone loads Node's copy of undici.
+ */
+export const childPrograms: Options = {
+  ...bundle,
+  entry: {
+    "image-service": "src/features/images/service/main.ts",
+    "name-server": "src/features/names/main.ts",
+  },
+};

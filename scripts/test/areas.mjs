@@ -251,7 +251,11 @@ export const AREAS = {
     tests: [harnessTests("demo install node- npm-versions package readme updates/one-machine")],
   },
   "the daemon's bundle": {
-    sources: ["apps/node/tsup", daemon("daemon/launch"), packages("internal/src/code-cache")],
+    sources: [
+      "apps/node/tsup",
+      daemon("daemon/launch own-bundle"),
+      packages("internal/src/code-cache"),
+    ],
     tests: [harnessTests("demo node- package updates images"), cli("load-main")],
   },
   "the last release": {

@@ -30,7 +30,7 @@ export class ServerProcess {
 
   constructor(settings: ServerSettings, onWantsRecords: () => void) {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-    const args = [join(root, "dist/name-server.js"), JSON.stringify(settings)];
+    const args = [join(root, "dist/name-server.cjs"), JSON.stringify(settings)];
     this.#child = spawn(process.execPath, args, {
       detached: true,
       cwd: "/",

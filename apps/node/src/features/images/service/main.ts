@@ -6,7 +6,6 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
 import { messageOf } from "@flotilla/internal";
 import { splitUpload, streamJob } from "../../../api/job-stream.js";
@@ -22,11 +21,6 @@ import { writableLayerHandlers } from "./writable-layers.js";
 
 // Node gives each address of a dual-stack host only 250 ms, which one lost packet exceeds.
 setDefaultAutoSelectFamilyAttemptTimeout(2_500);
-// These are not on the command line, where any flag makes Node discard its compiled built-in modules.
-// A small young generation frees the buffers of a transfer sooner.
-setFlagsFromString("--semi-space-growth-factor=1");
-// Optimizing undici's HTTP parser takes longer than all the parsing.
-setFlagsFromString("--no-wasm-tier-up --no-wasm-dynamic-tiering");
 
 /** How long to wait for the service of a killed flotillad to release the store. */
 const LOCK_WAIT_MS = 30_000;
@@ -45,7 +39,7 @@ async function openStore(directory: string): Promise<ImageStore> {
   }
 }
 
-async function serve(settings: ServiceSettings): Promise<void> {
+async function serve(settings: ServiceSettings, onListening: () => void): Promise<void> {
   const inputClosed = once(process.stdin.resume(), "end");
   const store = await openStore(settings.directory);
   const transfers = new Transfers(store, settings);
@@ -82,6 +76,7 @@ async function serve(settings: ServiceSettings): Promise<void> {
   server.listen(settings.socket);
   process.umask(umask);
   await once(server, "listening");
+  onListening();
   process.stdout.on("error", () => undefined).write("ready\n");
 
   await inputClosed;
@@ -92,7 +87,10 @@ async function serve(settings: ServiceSettings): Promise<void> {
   await store.close();
 }
 
-serve(JSON.parse(process.argv[2] ?? "")).then(
-  () => process.exit(0),
-  (error: unknown) => process.stderr.write(messageOf(error), () => process.exit(1)),
-);
+/** Serves jobs until the standard input closes, and then exits. `onListening` is called before the first job. */
+export function main(settings: ServiceSettings, onListening: () => void): void {
+  serve(settings, onListening).then(
+    () => process.exit(0),
+    (error: unknown) => process.stderr.write(messageOf(error), () => process.exit(1)),
+  );
+}
