@@ -22,7 +22,7 @@ export const AREAS = {
     sources: [features("backups"), commands("backups")],
     tests: [
       harnessTests("backups applications simulation operator projects/staging standby/restored"),
-      harnessTests("compatibility/backups"),
+      harnessTests("compatibility/backups outputs/week"),
       daemonTests("claims"),
     ],
   },
@@ -48,6 +48,7 @@ export const AREAS = {
     sources: [features("deployments auto-updates replacements restarts")],
     tests: [
       harnessTests("compose checkpoints projects applications simulation operator planned soak"),
+      harnessTests("outputs/week"),
       harnessTests("dashboard/image-updates disk/ageing ingress/in-place ingress/options"),
       harnessTests("network/replacement folders docs/upgrade-postgresql"),
       daemonTests("claims finished ingress"),
@@ -66,6 +67,7 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
+      harnessTests("outputs/week"),
       harnessTests("compatibility/paths-upgrade compatibility/samples folders/paths"),
       harnessTests("migrate compatibility/moved-server-upgrade compatibility/released-guard"),
       harnessTests(
@@ -267,7 +269,7 @@ export const AREAS = {
     tests: [
       harnessTests("comparison applications"),
       harnessTests("applications/docker.reference.full.test.ts migrate/round-trip.cluster"),
-      harnessTests("compose/versus-docker/docker.reference.full.test.ts"),
+      harnessTests("compose/versus-docker/docker.reference.full.test.ts outputs/docker.reference"),
     ],
   },
   "the test tools": {

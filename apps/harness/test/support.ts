@@ -21,9 +21,7 @@ export function untilFinished<T extends AsyncDisposable>(resource: T): T {
 export const LONG_LEASES = "--machine-ttl=30";
 
 /** Matches the stderr of a successful command. On a busy machine, it may have notes about a long wait. */
-export const ONLY_WAITS: unknown = expect.stringMatching(
-  /^(waiting for .*\n| {2}hint: with --no-wait, .*\n)*$/,
-);
+export const ONLY_WAITS: unknown = expect.stringMatching(/^(waiting for .*\n)*$/);
 
 export const has = (path: string): boolean => existsSync(path);
 export const ETCDCTL = "/usr/bin/etcdctl";

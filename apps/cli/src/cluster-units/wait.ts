@@ -128,7 +128,7 @@ class Interrupt implements Disposable {
 function interrupted(what: string, reason: string): CliError {
   return new CliError(`no longer waiting for ${what}${reason && `: ${reason}`}`, {
     code: INTERRUPTED,
-    hint: "the cluster keeps trying; see flotilla explain and flotilla status",
+    hint: "Flotilla keeps trying; see flotilla explain and flotilla status",
     exitCode: SIGINT_EXIT,
   });
 }
@@ -155,7 +155,7 @@ export function timedOut(what: string, reason: string, exitCode: number = TIMED_
   return new CliError(`gave up waiting for ${what}: ${reason}`, {
     code: "timeout",
     hint:
-      "the cluster keeps trying; see flotilla explain and flotilla status, or wait longer " +
+      "Flotilla keeps trying; see flotilla explain and flotilla status, or wait longer " +
       "with --timeout",
     exitCode,
   });

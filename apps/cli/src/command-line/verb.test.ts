@@ -29,7 +29,7 @@ it("lists candidates for an ambiguous prefix, and suggests equivalents of other 
   expect(() => full("list-u")).toThrow('"list-u" is ambiguous: list-units, list-unit-files');
   expect(() => full("help nonsense")).toThrow('unknown command "nonsense"');
   expect(() => full("ps")).toThrow(
-    expect.objectContaining({ hint: "flotilla compose ps, or flotilla list-units" }),
+    expect.objectContaining({ hint: "flotilla docker ps lists all containers" }),
   );
 });
 

@@ -17,7 +17,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   machines: "flotilla machine ls",
   node: "flotilla machine ls, cordon and drain",
   nodes: "flotilla machine ls",
-  ps: "flotilla compose ps, or flotilla list-units",
+  ps: "flotilla docker ps lists all containers",
   pull: "flotilla image pull NAME",
   push: "flotilla image push NAME",
   remove: "flotilla destroy UNIT",

@@ -113,7 +113,7 @@ async function list({ api, output }: Context): Promise<void> {
 async function test({ api, output }: Context, given: readonly string[]): Promise<void> {
   const names = given.length > 0 ? given : (await api.alerts.list()).map(({ name }) => name);
   if (names.length === 0) {
-    throw new CliError("the cluster has no receivers", { hint: "flotilla alert add URL adds one" });
+    throw new CliError("there are no receivers", { hint: "flotilla alert add URL adds one" });
   }
   await using outcomes = output.outcomes<{ name: string; result: string; reason?: string }>();
   const failures: string[] = [];
@@ -128,6 +128,6 @@ async function test({ api, output }: Context, given: readonly string[]): Promise
   }
   if (failures.length === 0) return;
   throw new CliError(`cannot send a test message to ${failures.join("; ")}`, {
-    hint: "check that the managers can reach the receiver; to change its URL, remove it and add it again",
+    hint: "check the receiver's URL, and that the server can reach it",
   });
 }

@@ -21,7 +21,7 @@ import { CliError } from "../errors.js";
 import { numberOption } from "../options/number-option.js";
 import { spanOption } from "../options/span-option.js";
 import { formatOption, withFormat } from "../output/format-option.js";
-import { machineLegends } from "../output/machine-names.js";
+import { machineNames } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { reporting } from "../output/warnings.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
@@ -275,21 +275,21 @@ async function follow(
   }
   if (last.phase === "failed" || (last.phase === "reverted" && !backwards)) {
     const details = "see flotilla status and flotilla journal for details";
-    const wayBack = `deploy a fix, or run flotilla rollback ${name} to start the previous version on the data as it is now`;
+    const wayBack = `to start the previous version on the data as it is now, run flotilla rollback ${name}`;
     throw new CliError(`${name} was not deployed: ${last.reason}`, {
       code: "rollout-failed",
       details: await lastWords(context, last, began),
-      hint: last.failure?.newerData === undefined ? details : `${details}; ${wayBack}`,
+      hint: last.failure?.newerData === undefined ? details : wayBack,
     });
   }
 }
 
 /** Lists each unit and whether it has the new file. A global unit gets one row per machine. */
 async function progressText(context: Context, rollout: RolloutInfo): Promise<string> {
-  const legend = await machineLegends(context, false);
+  const nameOf = await machineNames(context);
   const rows = rollout.units.map(({ name, machine, updated }) => [
     name,
-    ...(machine === undefined ? [] : [legend(machine)]),
+    ...(machine === undefined ? [] : [nameOf(machine)]),
     updated ? "new" : "old",
   ]);
   if (rollout.surge !== undefined) rows.push([rollout.surge, "extra"]);

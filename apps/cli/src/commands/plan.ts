@@ -226,12 +226,10 @@ function changeText({ change, before, after, restarts }: PlannedUnit): string {
 }
 
 function moveText({ unit, from, to, reason }: PlannedMove, nameOf: MachineNamer): string {
+  // The reason for a first placement is only that the unit has no machine.
+  if (from === undefined) return `  ${unit} is placed on ${nameOf(to ?? "")}`;
   const way =
-    from === undefined
-      ? `is placed on ${nameOf(to ?? "")}`
-      : to === undefined
-        ? `leaves ${nameOf(from)}`
-        : `moves from ${nameOf(from)} to ${nameOf(to)}`;
+    to === undefined ? `leaves ${nameOf(from)}` : `moves from ${nameOf(from)} to ${nameOf(to)}`;
   return `  ${unit} ${way}: ${reason}`;
 }
 

@@ -33,7 +33,7 @@ export async function login(
   if (options.registryCa !== undefined) {
     // The cluster needs the CA to check the login.
     await api.images.trustCa(registry, { certificates: await readCa(options.registryCa) });
-    const stored = `Stored the CA of ${registry} in the cluster\n`;
+    const stored = `Stored the CA of ${registry}\n`;
     if (options.username === undefined && options.password === undefined) {
       return output.show({ registry, result: "stored" }, () => stored);
     }
@@ -45,17 +45,14 @@ export async function login(
     : (options.password ?? (await ask("Password: ", { echo: false })));
   if (username === "" || password === "") throw usage("the username or password is empty");
   await api.images.login(registry, { username, password });
-  await output.show({ registry, result: "stored" }, () => `Logged the cluster in to ${registry}\n`);
+  await output.show({ registry, result: "stored" }, () => `Logged in to ${registry}\n`);
 }
 
 /** `flotilla image logout`. */
 export async function logout({ api, output }: Context, server: string | undefined): Promise<void> {
   const registry = parseServer(server ?? DOCKER_HUB);
   await api.images.logout(registry);
-  await output.show(
-    { registry, result: "removed" },
-    () => `Removed the cluster's login for ${registry}\n`,
-  );
+  await output.show({ registry, result: "removed" }, () => `Removed the login for ${registry}\n`);
 }
 
 /** Returns only the file's certificates, so that a private key in it is never sent. */

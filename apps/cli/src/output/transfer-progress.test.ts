@@ -7,7 +7,7 @@ async function show(isTTY, events) {
   let text = "";
   const progress = new TransferProgress({ isTTY, columns: 80, write: (more) => (text += more) });
   for (const event of events) {
-    vi.advanceTimersByTime(3_000);
+    vi.advanceTimersByTime(6_000);
     await progress.onProgress(event);
   }
   progress[Symbol.dispose]();
@@ -24,13 +24,18 @@ const layer = (status, current) => ({
 const PULL = [layer("downloading", 1024), layer("downloading", 2048), layer("done", 4096)];
 
 it("prints plain lines in a pipe", async () => {
-  expect(await show(false, PULL)).toBe("  downloading 2.0K of 4.0K\n  aaaaaaaaaaaa: done, 4.0K\n");
+  expect(await show(false, PULL)).toBe("  downloading 2.0K of 4.0K\n");
+});
+
+it("prints few lines in a pipe during ten minutes", async () => {
+  const events = Array.from({ length: 100 }, (_, step) => layer("downloading", step));
+  expect((await show(false, events)).match(/\n/g)).toHaveLength(5);
 });
 
 it("draws a bar on a terminal", async () => {
   const text = await show(true, PULL);
   expect(text).toContain("[##########----------] downloading 2.0K of 4.0K");
-  expect(text.endsWith("\r\x1b[K  aaaaaaaaaaaa: done, 4.0K\n")).toBe(true);
+  expect(text.endsWith("\r\x1b[K")).toBe(true);
 });
 
 it("keeps a build's output from controlling a terminal", async () => {
@@ -75,9 +80,5 @@ it("gives each pull a named row, below the output of a build", async () => {
   await build.onProgress({ type: "output", text: "ing\n" });
   await redis.onProgress(layer("done", 4096));
   redis[Symbol.dispose]();
-  expect(screen(text)).toEqual([
-    "compiling",
-    "  redis:7: aaaaaaaaaaaa: done, 4.0K",
-    "nginx: downloading 2.0K of 4.0K",
-  ]);
+  expect(screen(text)).toEqual(["compiling", "nginx: downloading 2.0K of 4.0K"]);
 });

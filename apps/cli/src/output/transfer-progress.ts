@@ -1,14 +1,13 @@
 import { once } from "node:events";
 import type { ImageProgress } from "@flotilla/client";
 import { printable, printableOutput } from "./printable.js";
-import { shortDigest } from "./short-digest.js";
 import { Progress } from "./terminal.js";
 import { bytes } from "./times.js";
 
 type Layer = Extract<ImageProgress, { type: "layer" }>;
 
-/** In a pipe, a long transfer prints a line this often, in milliseconds. */
-const LINE_MS = 5_000;
+/** In a pipe, a transfer prints a line after this many milliseconds, and then at doubling intervals. */
+const FIRST_LINE_MS = 10_000;
 const REDRAW_MS = 100;
 
 /** Options of {@link TransferProgress}. */
@@ -18,7 +17,7 @@ export interface TransferOptions {
   readonly name?: string;
 }
 
-/** Shows an operation's progress: a bar on a terminal, plain lines in a pipe. */
+/** Shows an operation's progress: a bar on a terminal, a few plain lines in a pipe. */
 export class TransferProgress implements Disposable {
   readonly #stream: NodeJS.WriteStream;
   readonly #isQuiet: boolean;
@@ -26,6 +25,7 @@ export class TransferProgress implements Disposable {
   readonly #bar: Progress;
   readonly #layers = new Map<string, Layer>();
   #shownAt = performance.now();
+  #lineMs = FIRST_LINE_MS;
   #isMidLine = false;
 
   constructor(stream: NodeJS.WriteStream, { quiet = false, name }: TransferOptions = {}) {
@@ -76,18 +76,17 @@ export class TransferProgress implements Disposable {
   }
 
   #layer(layer: Layer): void {
-    const { digest, status, total } = layer;
+    const { digest } = layer;
     const isFinal = (each: Layer | undefined) => ["done", "exists"].includes(each?.status ?? "");
-    if (isFinal(layer) && !isFinal(this.#layers.get(digest))) {
-      const outcome = status === "done" ? `done, ${bytes(total)}` : "already present";
-      this.#line(`  ${this.#prefix}${shortDigest(digest)}: ${outcome}`);
-    }
     // A layer counts its bytes again when it is unpacked, and when its download is retried.
     const before = this.#layers.get(digest)?.current ?? 0;
     this.#layers.set(digest, { ...layer, current: Math.max(before, layer.current) });
     const all = [...this.#layers.values()].filter((each) => each.status !== "exists");
     const active = all.find((each) => !isFinal(each) && each.status !== "waiting");
-    if (active === undefined) return;
+    if (active === undefined) {
+      this.#dropUnnamedRow();
+      return;
+    }
     const sum = (size: (each: Layer) => number) => all.reduce((n, each) => n + size(each), 0);
     const current = sum((each) => (isFinal(each) ? each.total : each.current));
     this.#show(
@@ -99,11 +98,16 @@ export class TransferProgress implements Disposable {
 
   #show(label: string, current: number, total: number | undefined): void {
     const { isTTY } = this.#stream;
-    if (this.#isQuiet || performance.now() - this.#shownAt < (isTTY ? REDRAW_MS : LINE_MS)) return;
+    if (this.#isQuiet || performance.now() - this.#shownAt < (isTTY ? REDRAW_MS : this.#lineMs))
+      return;
     this.#shownAt = performance.now();
     const text = `${this.#prefix}${label} ${bytes(current)}${total === undefined ? "" : ` of ${bytes(total)}`}`;
-    if (!isTTY) this.#line(`  ${text}`);
-    else this.#bar.show(text, total ? current / total : undefined);
+    if (isTTY) {
+      this.#bar.show(text, total ? current / total : undefined);
+    } else {
+      this.#line(`  ${text}`);
+      this.#lineMs *= 2;
+    }
   }
 
   #line(text: string): void {

@@ -1,8 +1,9 @@
-import type { CheckpointData, LeaveOutOffer, OmittedData } from "@flotilla/client";
+import type { CheckpointData, Client, LeaveOutOffer, OmittedData } from "@flotilla/client";
 import type { CheckpointChanges } from "@flotilla/deploy/internal";
 import { shellWord } from "@flotilla/internal";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { numberOption } from "../options/number-option.js";
+import { renamerFor } from "../output/display-names.js";
 import { printable } from "../output/printable.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 
@@ -22,7 +23,9 @@ export function checkpointText({ checkpoint, dropsCheckpoints = [] }: Checkpoint
   const isPaused = pauseMs !== undefined && data.some(({ writers }) => writers.length > 0);
   const pause = isPaused ? `Estimated pause: ${Math.ceil(pauseMs / 1_000)} s\n` : "";
   const days = Math.round((keptMs ?? 0) / DAY_MS);
-  const expiry = keptMs ? `It is kept for up to ${days} days; --no-checkpoint skips it.\n` : "";
+  const expiry = keptMs
+    ? `It lets you undo this update for up to ${days} days; --no-checkpoint skips it.\n`
+    : "";
   const heading = reason === undefined ? `${made}:` : `No checkpoint: ${printable(reason)}.`;
   return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}${expiry}${offersText(offers)}`;
 }
@@ -42,14 +45,37 @@ export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefi
   return warning && printable(warning);
 }
 
+/** Returns data that is left out with the names that its user knows. */
+export async function withShownNames(
+  api: Client,
+  omitted: readonly OmittedData[] = [],
+): Promise<OmittedData[]> {
+  const rename = await renamerFor(
+    api,
+    omitted.flatMap(({ name, reason }) => [name, reason]),
+  );
+  return omitted.map(({ name, reason }) => ({ name: rename(name), reason: rename(reason) }));
+}
+
+/** Returns a plan for printing, whose checkpoint has those names. */
+export async function withShownCheckpoint<Plan extends CheckpointChanges>(
+  api: Client,
+  plan: Plan,
+): Promise<Plan> {
+  const { checkpoint } = plan;
+  if (checkpoint === undefined) return plan;
+  const omitted = await withShownNames(api, checkpoint.omitted);
+  return { ...plan, checkpoint: { ...checkpoint, omitted } };
+}
+
 /** Returns the row of data that is left out. */
 export function omittedRow({ name, reason }: OmittedData): string[] {
   return ["skip", name, reason];
 }
 
-/** Names a volume, with the path that it stands for. */
+/** Names a volume, or the path of a bind mount. */
 export function nameOf({ name, path }: CheckpointData): string {
-  return path === undefined ? name : `${name} (${path})`;
+  return path ?? name;
 }
 
 /** Aligns rows of a verb, an object and an explanation. */

@@ -84,7 +84,7 @@ async function reportRestarts(context: UnitContext, state: UnitStateInfo): Promi
 
   const how = hasResult ? `: ${howItFailed(report)}` : "";
   const message = `unit ${name} keeps exiting; restarted ${restarts} times so far${how}`;
-  const hint = `the cluster keeps trying; see flotilla status ${name}`;
+  const hint = `Flotilla keeps trying; see flotilla status ${name}`;
   const details = report === undefined ? [] : lastLines(report);
   try {
     failIfUndone(context, [consequence("crashing", name, message, hint)], details);

@@ -134,7 +134,7 @@ describe.runIf(canBackUp)("a restore's destination", { timeout: 400_000 * PATIEN
       await sh(sql(`data/${name}`, "delete from t"));
       const output = await sh(`flotilla backup restore $PWD/data/${named}`);
       expect(await sh(sql(`data/${name}`, "select count(*) from t"))).toBe("2\n");
-      expect(output).toContain(`Restored shop.bind.data/${name} `);
+      expect(output).toContain(`Restored ${app.directory}/data/${name} `);
       const [kept] = /\S+before-restore-\w+/.exec(output);
       expect(await sh(sql(`${kept}/${name}`, "select count(*) from t"))).toBe("0\n");
     }

@@ -40,7 +40,7 @@ it.runIf(canBackUp)("backs up after etcdctl auth enable", { timeout: 600_000 }, 
   await cluster.ok("backup", "configure", repository, "--password-file", passwordFile(cluster));
   const backup = await cluster.flotilla("backup", "run");
   expect(backup, backup.stderr).toMatchObject({ code: 0 });
-  expect(backup.stdout + backup.stderr).toContain("saved the cluster's state and key");
+  expect(backup.stdout + backup.stderr).toContain("saved Flotilla's projects and secrets");
 
   // The worker still follows the store, and writes to it.
   await cluster.loadBusybox();

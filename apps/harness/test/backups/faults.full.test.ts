@@ -128,7 +128,7 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
     const pids = () => Promise.all(["pooled", "dumped", "plain"].map(pidOf));
     const before = await pids();
     expect((await configure(repository, "--schedule=*:*:*")).stdout).toMatch(
-      /app_plain\s+n2\s+.*a short STOP of app-plain@1/,
+      /app_plain\s+n2\s+.*a short STOP of app-plain-1/,
     );
     await waitFor("a backup", async () =>
       (await cluster.api.backups.status()).items.every((one) => one.lastBackupAt),

@@ -89,7 +89,7 @@ describe.runIf(canBackUp)("operations that meet", { timeout: 600_000 }, () => {
     const during = await pidOf("migrating-db");
     await project.inside("db", "touch /data/go");
     expect([during, (await deployed).code, (await backup.ended).code]).toEqual([before, 0, 0]);
-    expect(project.read("output")).toContain("saved migrating_data (stop)");
+    expect(project.read("output")).toContain("saved migrating_data");
   });
 
   it("stops the members of a cluster one at a time, and does not call their backups safe", async () => {

@@ -39,7 +39,7 @@ export async function expectNoOldCodeOnNewData(cluster: NetworkCluster): Promise
 
   const output = await failedUp(2);
   expect(output).toMatch(/app +new version.*a newer image could write to the data in \/data/s);
-  await project.ok(/or run (.*) to start the previous version/.exec(output)[1]);
+  await project.ok(/to start the previous version .*, run (.*)/.exec(output)[1]);
   expect(await starts()).toBe("1121");
 
   const deploy = { update_config: { failure_action: "rollback" } };

@@ -65,9 +65,14 @@ it.runIf(hasRelease && canRunNetworkCluster)(
         printed.push(await project.ok(`${flotilla} compose up --dry-run 2>&1`));
         printed.push(await project.ok(`${flotilla} plan deploy ${folder} 2>&1`));
       }
-      // The advice after a semicolon is worded differently in each release.
-      return printed.map((text) => text.replaceAll(/;.*/g, ""));
+      return printed;
     }
+
+    /** Drops what each release words or aligns differently: advice, and the rows of paths in place. */
+    const essence = (text: string): string =>
+      text
+        .replaceAll(/^ +(keep .* in place|mount ).*\n|^ +keep .*, in volume [^;\n]*\n|;.*/gm, "")
+        .replaceAll(/ +/g, " ");
 
     const printed = await deployAll(released);
     const before = await deployedOn(cluster);
@@ -75,7 +80,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
     expect(printed.join()).toMatch(/used in place.*pinned on.*uploaded, unchanged/s);
 
     await update();
-    expect(await deployAll("flotilla")).toEqual(printed);
+    expect((await deployAll("flotilla")).map(essence)).toEqual(printed.map(essence));
     expect(await deployedOn(cluster)).toEqual(before);
   },
 );

@@ -116,13 +116,10 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       };
       // With Docker's timing, each of these starts would outlast the test.
       project.write({ db: db("1h"), migrate }, { volumes: { data: {} } });
-      const output = await project.ok("up");
+      await project.ok("up");
       const times = await project.ok("exec", "db", "cat", "/tmp/began", "/tmp/checks");
       const [began, firstCheck] = times.split("\n").map(Number);
       expect(firstCheck - began).toBeGreaterThanOrEqual(3);
-      expect(output).toMatch(
-        /db-1: starting.*first health check runs once it listens.*migrate-1: completed/s,
-      );
       project.write({ db: db("2h"), migrate }, { volumes: { data: {} } });
       expect(await project.ok("up", "db")).not.toContain("first health check");
       await project.ok("down", "-v");

@@ -81,9 +81,8 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     const exec = (script: string) => app.ok("exec", "web", "sh", "-c", script);
 
     const plan = await app.ok("up", "--dry-run");
-    expect(plan).toMatch(
-      /upload +\.\/app\.conf .*upload +\.\/etc .*mount +\.\/data .*mount +\.\/state\.db/s,
-    );
+    expect(plan).toMatch(/upload +\.\/app\.conf .*upload +\.\/etc /s);
+    expect(plan).not.toMatch(/\.\/data|\.\/state\.db/);
     expect((await cluster.api.units()).filter(({ name }) => name.startsWith("files-"))).toEqual([]);
     expect(await app.ok("up", "-o", "json")).not.toContain("hunter2");
     expect(await exec('cat /arguments; printf %s "$VALUE"')).toBe(LITERAL.repeat(3));
@@ -116,7 +115,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     expect(await app.ok("down", "-v", "--dry-run")).not.toContain("delete volume files.bind");
     const down = await app.ok("down", "-v");
     expect(down.match(/\S+(?=: deleted)/g)).toEqual(["files_named"]);
-    expect(down).toContain(`\n  flotilla ${removal}\n`);
+    expect(down).not.toContain("files.bind");
     await waitFor("the named volume to be deleted", async () =>
       (await cluster.api.volumes.list()).every(({ name }) => name !== "files_named"),
     );
@@ -165,7 +164,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       await app.ok("up", "--remove-orphans", "--scale", "web=1");
       expect(Object.keys(await app.pids())).toEqual(["db@1", "web@1"]);
       expect((await app.run("exec", "web", "sh", "-c", "exit 7")).code).toBe(7);
-      expect(await app.ok("down")).toMatch(/web: removed.*db: removed/s);
+      expect(await app.ok("down")).toMatch(/web-\d: removed.*db-1: removed/s);
     },
   );
 
@@ -268,7 +267,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
         },
       },
     );
-    expect(stderr).toContain("Interrupted. The cluster continues the deployment.");
+    expect(stderr).toContain("Interrupted. The deployment continues.");
   });
 
   it("leaves a start-first update to the cluster, and names the replica that fails", async () => {

@@ -213,9 +213,8 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     const model = { services: { web: service(["./conf:/etc/app"], { scale: 2 }) } };
     const { ok } = shellProject(cluster, "spread", model, { "conf/app.conf": "red" });
     expect(await ok("flotilla compose run --rm web cat /etc/app/app.conf")).toBe("red");
-    expect(await ok("flotilla compose up --dry-run")).toMatch(
-      /keep +\.\/conf .* on n1 is used in place/,
-    );
+    const { binds } = JSON.parse(await ok("flotilla compose up --dry-run -o json"));
+    expect(binds).toMatchObject([{ shown: "./conf", inPlace: true, isNew: false }]);
   });
 
   it("run -v shares a pinned directory, and fills the volume around a nested one", async () => {

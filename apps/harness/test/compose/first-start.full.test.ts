@@ -31,7 +31,7 @@ it.runIf(canRunNetworkCluster)(
         return cluster.machines.find(({ id }) => id === found?.machine);
       });
     write("1s");
-    expect(await project.ok("up")).toContain("first start on this data");
+    await project.ok("up");
     write("1h");
     await project.ok("up");
 

@@ -43,9 +43,7 @@ describe.runIf(canRunNetworkCluster).concurrent("local paths of a cluster with o
 
   it("is mounted in place, and no failed up or rollback brings an old copy back", async () => {
     const app = shellProject(cluster, "live", model("live"), FILES);
-    expect(await app.ok("flotilla compose up")).toMatch(
-      /mount +\.\/app\.conf .* on n1 is used in place/,
-    );
+    await app.ok("flotilla compose up");
     await app.ok("printf 2 >app.conf; printf b >rules/b");
     await app.ok("flotilla compose exec -T web sh -c 'printf dark >/etc/ui.yml'");
     expect([await app.ok(SEEN), app.read("ui.yml")]).toEqual(["2abdark", "dark"]);

@@ -100,7 +100,7 @@ describe.runIf(canRunNetworkCluster)("the source of a project", () => {
 
     expect(await warningsOf(notes, "flotilla compose -p notes up --dry-run")).toBe("");
     expect(await warningsOf(wiki, "flotilla compose -p notes up --dry-run app")).toContain(
-      `the files of project wiki in ${wiki.directory} are applied to project notes, which was deployed from ${notes.directory}`,
+      `project notes was deployed from ${notes.directory}, but this command uses the files in ${wiki.directory}`,
     );
   });
 

@@ -229,7 +229,7 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
     };
     const before = await pids();
     await flotilla("backup", "configure", ...repository, "--schedule=2199-01-01");
-    expect(await flotilla("backup", "run")).toContain(`saved ${DIRECTORY}/invoices (freeze)`);
+    expect(await flotilla("backup", "run")).toContain(`saved ${DIRECTORY}/invoices\n`);
     expect(await pids()).toEqual(before);
   });
 

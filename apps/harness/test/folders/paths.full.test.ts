@@ -31,7 +31,7 @@ describe.skipIf(!canRunNetworkCluster)("a folder on a machine of the cluster", (
       "notes.container": container(mounts, "cp /etc/app.conf /loaded"),
       "app.conf": "first\n",
     });
-    expect(await cluster.ok("start", folder)).toMatch(/mount \.\/data: .*used in place/);
+    expect(await cluster.ok("start", folder)).not.toContain("./data");
     await prints(cluster, "notes", "echo kept >/data/note; cat /loaded", "first");
     expect(readFileSync(`${folder}data/note`, "utf8")).toBe("kept\n");
     expect(await cluster.ok("plan", "deploy", folder)).toContain("Nothing would change.");

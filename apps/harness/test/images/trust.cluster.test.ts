@@ -199,7 +199,7 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     }
     await deploy(BASE);
     await succeeds("trust", "require", "all");
-    await expect(deploy(BASE)).rejects.toThrow("requires signatures, and trusts no key");
+    await expect(deploy(BASE)).rejects.toThrow("required, and no key is trusted");
 
     const { stdout } = await succeeds("image", "sign", "--key", file("ours.key"), image);
     expect(stdout).toBe(`Signed localhost/team/app@${base} in the cluster\n`);

@@ -284,16 +284,14 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
       succeeds(
         laptop.flotilla("update", "apply", NODE_MIRROR, "--rejoin-within=150s", "--healthy-for=0"),
       );
-    expect((await apply()).stdout).toMatch(/^The cluster is up to date: [^\n]*\n$/);
+    expect((await apply()).stdout).toMatch(/^Flotilla is up to date: [^\n]*\n$/);
     laptop.rebuild();
     const { stdout, stderr } = await apply();
     expect(stderr).toContain(`keep a copy of ${laptop.home}/.config/flotilla/signing.key`);
     const [, version] = /Update to (\S+\+[\da-f]{12}): done\n$/.exec(stdout);
     for (const host of [m1, m2, m3])
       expect(await host.sh("flotillad --version")).toBe(`${version}\n`);
-    expect((await apply()).stdout).toBe(
-      `The cluster is up to date: all machines run ${version}.\n`,
-    );
+    expect((await apply()).stdout).toBe(`Flotilla is up to date: all machines run ${version}.\n`);
   });
 
   it("uninstalls, keeps the data, and can be installed again from an archive", async () => {

@@ -51,8 +51,8 @@ export function diskFindings({ name, disk }: Pick<MachineReport, "name" | "disk"
       severity: isFull ? "error" : "warning",
       code: "disk-full",
       where: name,
-      what: `only ${Math.floor(disk.freeBytes / 2 ** 20)} MiB are free at ${disk.path}; a manager with a full disk drops out of the cluster`,
-      hint: "free some space there or enlarge the disk; flotilla image ls and flotilla volume ls show what the cluster keeps",
+      what: `only ${Math.floor(disk.freeBytes / 2 ** 20)} MiB are free at ${disk.path}; with a full disk, the machine can store no change`,
+      hint: "free some space there, for example with flotilla image prune",
       ...(isFull && { explains: [machineDown(name), { codes, where: name }] }),
     },
   ];

@@ -48,7 +48,7 @@ export function checkPools({ networks }: Project, report: Report): void {
     if ((ipam.driver ?? "default") !== "default") {
       report.warn(
         [...path, "ipam", "driver"],
-        "ignored: the cluster assigns the addresses",
+        "ignored: Flotilla assigns the addresses",
         "harmless",
       );
     }
@@ -56,7 +56,7 @@ export function checkPools({ networks }: Project, report: Report): void {
     for (const [index, pool] of (ipam.config ?? []).entries()) {
       if (pool === used) continue;
       const reason = ANY_SUBNET.test(pool.subnet ?? "")
-        ? "the cluster assigns the addresses"
+        ? "Flotilla assigns the addresses"
         : "a network has one subnet, of IPv4";
       report.warn([...path, "ipam", "config", index], `ignored: ${reason}`, "harmless");
     }

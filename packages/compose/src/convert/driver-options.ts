@@ -68,7 +68,7 @@ function checkShare(
     const hint = "write it as //nas/films, and put username= and password= in o";
     refuse("device", "this is not the name of a share", hint);
   } else if (/(?:^|,)cred(?:entials)?=/.test(options)) {
-    const hint = "use username= and password=$VARIABLE; the cluster stores them as a secret";
+    const hint = "use username= and password=$VARIABLE; Flotilla stores them as a secret";
     refuse("o", "as in Docker, a credentials file is not read", hint);
   }
 }

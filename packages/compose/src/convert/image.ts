@@ -22,7 +22,7 @@ export async function writeImage(context: ServiceContext): Promise<ImagePlan> {
 function policyOf({ service: { pull_policy: policy }, unit }: ServiceContext): ImagePlan["policy"] {
   if (policy === "always" || policy === "never" || policy === "build") return policy;
   if (policy === undefined || policy === "missing" || policy === "if_not_present") return "missing";
-  unit.ignore(["pull_policy"], "the cluster keeps no pull times, so every up checks the registry");
+  unit.ignore(["pull_policy"], "Flotilla keeps no pull times, so every up checks the registry");
   return "always";
 }
 
@@ -72,7 +72,7 @@ async function buildPlan(
     unit.refuse(["build", "context"], "a remote context is not supported", "use a local clone");
   }
   if (build.platforms?.length) {
-    unit.ignore(["build", "platforms"], "the image is built for one platform of the cluster");
+    unit.ignore(["build", "platforms"], "the image is built for one platform");
   }
   const secrets: [string, Uint8Array][] = [];
   for (const [index, { source, target }] of (build.secrets ?? []).entries()) {

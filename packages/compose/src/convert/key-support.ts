@@ -75,7 +75,7 @@ const SERVICE: Rules<Service> = {
 const BUILD: Rules<Build> = {
   ...all("converted", "context", "dockerfile", "dockerfile_inline", "args", "labels", "tags"),
   ...all("converted", "target", "no_cache", "no_cache_filter", "pull", "secrets", "platforms"),
-  ...all({ ignored: "the cluster has its own build cache" }, "cache_from", "cache_to"),
+  ...all({ ignored: "Flotilla has its own build cache" }, "cache_from", "cache_to"),
   ...all({ ignored: "builds create no attestations" }, "provenance", "sbom"),
   ...all({ ignored: "build steps have the builder's limits" }, "shm_size", "ulimits"),
   isolation: WINDOWS,
@@ -120,7 +120,7 @@ const NETWORK: Rules<Network> = {
   enable_ipv6: {
     warning: "containers have IPv4 only; network_mode: host has the machine's IPv6",
   },
-  attachable: { ignored: "any unit can join a network" },
+  attachable: { ignored: "any container can join a network" },
   labels: METADATA,
 };
 

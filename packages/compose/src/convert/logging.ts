@@ -1,6 +1,6 @@
 import { type ServiceContext, useAddition } from "./context.js";
 
-const JOURNAL = "output goes to the unit's journal";
+const JOURNAL = "Flotilla keeps the output for flotilla compose logs";
 const OPTIONS = ["logging", "options"];
 
 /** The defaults of Docker's `local` driver. `json-file` has one file, and no default size. */

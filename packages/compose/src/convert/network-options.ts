@@ -60,7 +60,7 @@ export function checkNetworkOptions(key: string, network: Network, report: Repor
     if (ofBridge.includes(name)) {
       checkBridgeOption(name, value, path, report);
     } else if (!ofUplink.includes(name)) {
-      const consequence = LOST_PROTECTIONS.get(name) ?? "the cluster's network settings apply";
+      const consequence = LOST_PROTECTIONS.get(name) ?? "Flotilla's network settings apply";
       report.warn(
         path,
         `ignored: ${consequence}`,

@@ -58,7 +58,7 @@ describe("a subnet that asks only for a size", () => {
   it("leaves the addresses to the cluster", async () => {
     const { of, notices } = await convert(web("", NETWORK));
     expect(of("web").content).toContain("Network=shop_default\n");
-    expect(notices).toMatchObject([{ message: "ignored: the cluster assigns the addresses" }]);
+    expect(notices).toMatchObject([{ message: "ignored: Flotilla assigns the addresses" }]);
   });
 
   it("cannot hold a fixed address", async () => {

@@ -2,8 +2,19 @@ import type { PostRelocation } from "@flotilla/client";
 import type { PlannedBind } from "./planned-bind.js";
 import type { PathTerms } from "./terms.js";
 
+/** Explains the treatments of local paths. A path that is mounted as under Docker gets no row. */
+export function bindRows(
+  binds: readonly PlannedBind[],
+  isChanged: (bind: PlannedBind) => boolean,
+  terms: PathTerms,
+): string[][] {
+  return binds
+    .filter((bind) => !bind.isAsInDocker)
+    .map((bind) => bindRow(bind, isChanged(bind), terms));
+}
+
 /** Explains the treatment of a local path: verb, object, explanation. */
-export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms): string[] {
+function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms): string[] {
   const { action, shown, reason, volume, source, subpath, isNew, machine, linkedPath } = bind;
   if (bind.relocation !== undefined) return ["move", shown, relocationText(bind, bind.relocation)];
   if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
@@ -19,7 +30,8 @@ export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms)
   const verb = isNew ? verbIfNew : "keep";
   const place = machine ?? "one machine";
   if (subpath !== undefined) {
-    const unread = bind.inPlace || isNew ? "" : "; local edits are not applied";
+    if (bind.inPlace) return [verb, shown, reason];
+    const unread = isNew ? "" : "; local edits are not applied";
     return [verb, shown, `${reason}, in volume ${volume}${unread}`];
   }
   if (bind.isShared) {
@@ -27,7 +39,8 @@ export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms)
     return [verb, shown, isNew ? `${reason}; ${text}` : `unchanged; ${text}`];
   }
   if (linkedPath !== undefined) {
-    const text = `${linkedPath} on ${place} is used in place, as volume ${volume}`;
+    if (bind.relinkedUnits) return [verb, shown, `${reason}, so ${linkedPath} is used instead`];
+    const text = `${linkedPath} on ${place} is used in place`;
     return [verb, shown, isNew ? `${reason}; ${text}, and its services stay there` : text];
   }
   if (!isNew) {

@@ -109,7 +109,7 @@ export class ProjectData extends PathData<Conversion> {
     );
     if (problems.length === 0) return;
     const details = problems.flatMap(({ message, hint }) => [message, `  hint: ${hint}`]);
-    throw new DeployError("cannot-run", `cannot run project ${facts.project} on this cluster`, {
+    throw new DeployError("cannot-run", `cannot run project ${facts.project} here`, {
       details,
     });
   }

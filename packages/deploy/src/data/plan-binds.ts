@@ -1,6 +1,7 @@
 /** Plans what `up` must do for each local path before its containers can mount it. */
 
 import { realpath } from "node:fs/promises";
+import { posix } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
 import { isWithin } from "@flotilla/internal";
@@ -60,8 +61,10 @@ function planNewVolume(bind: BindPlan, { facts, local, groups }: ClusterPaths): 
     if (inPlace) return linked;
     if (bind.action === "pin") return { ...linked, relocation: { to: "volume" } };
   }
-  if (inPlace)
-    return { ...bind, isNew: true, machine: local?.name, linkedPath: source, linksOn: local?.id };
+  if (inPlace) {
+    const link = { machine: local?.name, linkedPath: source, linksOn: local?.id };
+    return { ...bind, ...link, isNew: true, isAsInDocker: facts.machines.length === 1 };
+  }
 
   const group = groups.find(({ volumes }) => volumes.includes(volume));
   return { ...bind, isNew: true, machine: group?.homes[0]?.machineName };
@@ -74,13 +77,16 @@ async function planExistingVolume(
 ): Promise<PlannedBind> {
   const { path, machine, machineName } = volume;
   const kept = { ...bind, isNew: false, machine: machineName, linkedPath: path };
-  if (bind.subpath !== undefined) return kept;
+  const isHere = path !== undefined && machine === cluster.local?.id;
+  const isOwnPath =
+    isHere && [bind.source, bind.linkTarget].includes(posix.join(path, bind.subpath ?? ""));
+  if (bind.subpath !== undefined) return { ...kept, isAsInDocker: isOwnPath };
 
   // A setting has changed the treatment.
   if (path === undefined) return bind.inPlace ? moveToPath(bind, volume, cluster) : kept;
   if (bind.setting === "pin") return { ...kept, isNew: true, relocation: { to: "volume" } };
-  if (machine !== cluster.local?.id) return kept;
-  if ((await identityOf(path)) !== undefined) return kept;
+  if (!isHere) return kept;
+  if ((await identityOf(path)) !== undefined) return { ...kept, isAsInDocker: isOwnPath };
 
   // The project directory has moved. Its data keeps the volume's name, and so its backups and checkpoints.
   if (bind.isFile && (await identityOf(bind.source)) === undefined) {

@@ -89,7 +89,7 @@ function pullImage(
       signal?.throwIfAborted();
       if (fallback === undefined || !ClientError.is(error) || error.code === "unreachable")
         throw error;
-      const next = fallback === "build" ? "building it instead" : "keeping the cluster's image";
+      const next = fallback === "build" ? "building it instead" : "keeping the present image";
       warn({ code: "pull-failed", message: harmless(`${error.message}; ${next}`) });
       return fallback;
     }

@@ -63,7 +63,7 @@ export function planImages(
       const fallback = isMissing ? "build" : "keep";
       actions.push({ action: "pull", ...common, ...(mayBuild && { fallback }) });
     } else if (digest === undefined) {
-      fail(`the cluster has no ${reference}`, "build or load it with flotilla image");
+      fail(`Flotilla has no image ${reference}`, "build or load it with flotilla image");
     }
   }
   return actions;

@@ -56,7 +56,7 @@ export function checkCluster(
   }
   if (problems.size === 0) return;
   const details = [...problems].flatMap(([message, hint]) => [message, `  hint: ${hint}`]);
-  throw new DeployError("cannot-run", `cannot run project ${project.name} on this cluster`, {
+  throw new DeployError("cannot-run", `cannot run project ${project.name} here`, {
     details,
   });
 }

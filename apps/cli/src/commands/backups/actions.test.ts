@@ -2,7 +2,7 @@ import { Consent } from "@flotilla/client/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { restore } from "./actions.js";
 
-it("says after Ctrl-C that the cluster continues a restore", async () => {
+it("says after Ctrl-C that a restore continues", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const listeners = process.listeners("SIGINT");
@@ -13,14 +13,18 @@ it("says after Ctrl-C that the cluster continues a restore", async () => {
     return [];
   }
   const context = {
-    api: { backups: { restore: interrupted } },
+    api: {
+      backups: { restore: interrupted },
+      units: async () => [],
+      volumes: { list: async () => [] },
+    },
     consent: new Consent(),
     output: { show: async () => {} },
     note: (line: string) => warnings.push(line),
     warn: (line: string) => warnings.push(line),
   };
   await restore(context, "shop_db", { quiet: true });
-  expect(warnings[0]).toMatch(/^Interrupted\. The cluster continues the restore/);
+  expect(warnings[0]).toMatch(/^Interrupted\. The restore continues/);
   expect(kill).toHaveBeenCalledWith(process.pid, "SIGINT");
   expect(process.listeners("SIGINT")).toEqual(listeners);
 });

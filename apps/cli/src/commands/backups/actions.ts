@@ -1,10 +1,11 @@
 import type { Readable } from "node:stream";
-import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
+import type { BackupFile, BackupInfo, ImageProgress, PostBackupRestore } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
+import { isPathInPlace, type Renamer, readRenamer } from "../../output/display-names.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
@@ -58,7 +59,8 @@ export async function configure(
   const result = await consent.send((acceptance) =>
     api.backups.configure({ ...settings, ...acceptance }, progress),
   );
-  await output.show(result, planText);
+  const rename = await readRenamer(api);
+  await output.show(result, () => planText(result, rename));
 }
 
 /** `flotilla backup run`. */
@@ -68,9 +70,22 @@ export async function run(
 ): Promise<void> {
   const { moved } = options;
   using progress = new TransferProgress(process.stderr, options);
-  const request = { onProgress: progress.onProgress, ...(moved !== undefined && { moved }) };
+  const request = {
+    ...renaming(progress, await readRenamer(api)),
+    ...(moved !== undefined && { moved }),
+  };
   const result = await withResult({ api, note }, "backup", () => api.backups.run(request));
   await output.show(result, () => "The backup is complete\n");
+}
+
+/** Returns the options that show progress with the names that the user knows. A warning may quote a command. */
+function renaming(
+  { onProgress }: TransferProgress,
+  rename: Renamer,
+): Pick<TransferProgress, "onProgress"> {
+  const renamed = (event: ImageProgress): ImageProgress =>
+    event.type === "status" ? { ...event, text: rename(event.text) } : event;
+  return { onProgress: (event) => onProgress(renamed(event)) };
 }
 
 /** `flotilla backup verify`. */
@@ -82,7 +97,8 @@ export async function verify({ api, note, output }: Context, options: Quiet): Pr
 
 /** `flotilla backup status`. */
 export async function status({ api, output }: Context): Promise<void> {
-  await output.show(await api.backups.status(), (found) => statusText(found, Date.now()));
+  const [found, rename] = await Promise.all([api.backups.status(), readRenamer(api)]);
+  await output.show(found, () => statusText(found, Date.now(), rename));
 }
 
 /** `flotilla backup ls`. */
@@ -114,18 +130,19 @@ export async function restore(
     throw new CliError("give either a volume or --project", { hint, exitCode: 2 });
   }
   const request = { volume, project, backup, as, machine, skipDamaged } as PostBackupRestore;
+  const rename = await readRenamer(api);
   const restored = await consent.send(async (acceptance) => {
     using progress = new TransferProgress(process.stderr, options);
     using _interruption = onInterrupt(() => {
-      note("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
+      note("Interrupted. The restore continues, and keeps the data that it replaces.");
       note("  hint: flotilla backup status shows it until it has ended");
     });
-    const { onProgress } = progress;
+    const { onProgress } = renaming(progress, rename);
     return await withOutcome({ api, note }, (onStarted) =>
       api.backups.restore({ ...request, ...acceptance }, { onProgress, onStarted }),
     );
   });
-  await output.show(restored, restoredText);
+  await output.show(restored, () => restoredText(restored, rename));
   if (restored.some(({ missing }) => missing)) {
     throw new CliError("the restore is partial: it lacks the damaged files", {
       hint: "look for them in the earlier data, or in another backup with flotilla backup cat --backup ID",
@@ -143,7 +160,10 @@ export async function dump(
     const hint = "redirect standard output, or pipe it into a command";
     throw new CliError("cannot write a dump to a terminal", { hint, exitCode: 2 });
   }
-  const response = await api.backups.dump(volume, backup === undefined ? {} : { backup });
+  // `backup status` names a bind mount by its path.
+  const inPlace = volume.startsWith("/") ? (await api.volumes.list()).filter(isPathInPlace) : [];
+  const name = inPlace.find(({ path }) => path === volume)?.name ?? volume;
+  const response = await api.backups.dump(name, backup === undefined ? {} : { backup });
   await print(response, `the dump of ${volume}`);
 }
 

@@ -61,7 +61,7 @@ it("passes other errors on, and says whether a lost restore still runs", async (
   await expect(withOutcome(answering(), () => Promise.reject(refusal))).rejects.toBe(refusal);
 
   const running = answering(statusOf({}, ["restore"]));
-  await expect(withOutcome(running, lose)).rejects.toThrow("the cluster continues");
+  await expect(withOutcome(running, lose)).rejects.toThrow("which continues");
   await expect(withOutcome(answering(BEFORE), lose)).rejects.toThrow("no restore runs now");
 });
 

@@ -109,7 +109,7 @@ async function awaitOutcome({ api, note }: Reporting, id: string): Promise<Resto
 /** Throws for a restore whose connection was lost before its ID arrived. */
 async function explainUnansweredRestore(context: Reporting, error: unknown): Promise<never> {
   if (isRunning(await readStatus(context), "restore")) {
-    throw new CliError("lost the connection to the restore, which the cluster continues", {
+    throw new CliError("lost the connection to the restore, which continues", {
       hint: "flotilla backup status shows it until it has ended",
       cause: error,
     });

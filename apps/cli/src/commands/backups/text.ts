@@ -5,22 +5,35 @@ import type {
   MissingFiles,
   RestoredData,
 } from "@flotilla/client";
+import type { Renamer } from "../../output/display-names.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 
-const ADVICE =
-  "To avoid a stop, give the volume x-flotilla: { backup: freeze }, snapshots, or a dump command.\n" +
-  "In a unit's [X-Flotilla], set VolumePolicy=VOLUME snapshots=yes or backup-command=COMMAND.";
+const ADVICE = "To avoid a stop, set x-flotilla: { backup: freeze } on the volume.";
+
+/** What each method does to the containers that use the data. */
+const METHODS: Readonly<Record<string, string>> = {
+  snapshot: "taken without a stop",
+  freeze: "its containers pause briefly",
+  stop: "its containers stop briefly",
+  dump: "the output of its dump command",
+  live: "copied without a pause",
+};
+
+/** Returns the name by which a user knows an item. */
+function nameOf({ type, name }: BackupItemStatus, rename: Renamer): string {
+  return type === "cluster" ? "Flotilla" : printable(rename(name));
+}
 
 function effectOf({ type, method, units, reason }: BackupItemStatus): string {
-  if (type === "cluster") return "the store, the cluster key, and images that no registry has";
+  if (type === "cluster") return "its projects, secrets, and images that no registry has";
   if (method === "none") return `NOT backed up: ${reason}`;
   if (method === "snapshot") return "a snapshot, without a stop";
   if (method === "dump") return "the output of its dump command";
-  if (units.length === 0) return "a copy; no unit writes to it";
+  if (units.length === 0) return "a copy";
   if (method === "live") return "a copy of files that may be changing; it can be inconsistent";
-  if (method === "freeze") return `a copy; ${units.join(", ")} frozen for the last changes`;
+  if (method === "freeze") return `a copy, with a short pause of ${units.join(", ")}`;
   return `a short STOP of ${units.join(", ")}`;
 }
 
@@ -55,41 +68,40 @@ function settingsText({ settings, items }: BackupStatus): string {
 }
 
 /** Describes what each item will get. */
-export function planText(status: BackupStatus): string {
+export function planText(status: BackupStatus, rename: Renamer): string {
   const { items } = status;
   const rows = items.map((item) => {
-    const { name, machineName, method, sizeBytes = item.bytes } = item;
+    const { machineName, method, sizeBytes = item.bytes } = item;
     const size = sizeBytes === undefined || method === "none" ? "-" : bytes(sizeBytes);
-    return [printable(name), machineName || "-", size, effectOf(item)];
+    return [nameOf(item, rename), machineName || "-", size, rename(effectOf(item))];
   });
   const stops = items.some(({ method, units }) => method === "stop" && units.length > 0);
   const notes = [
     ...(stops ? [ADVICE] : []),
-    "Keep the password outside the cluster: nothing can be restored without it.",
+    "Keep a copy of the password elsewhere: nothing can be restored without it.",
     ...(items.some(({ lastBackupAt }) => lastBackupAt !== undefined)
       ? []
-      : [
-          "flotilla backup configure --exclude PATH leaves data out.",
-          "flotilla backup run makes the first backup now.",
-        ]),
+      : ["flotilla backup run makes the first backup now."]),
   ];
   return `${settingsText(status)}\n${table([["DATA", "MACHINE", "SIZE", "BACKUP"], ...rows])}\n${notes.join("\n")}\n`;
 }
 
 /** Describes the settings and the last backup of each item. */
-export function statusText(status: BackupStatus, now: number): string {
+export function statusText(status: BackupStatus, now: number, rename: Renamer): string {
   const { items, running, verification } = status;
   const since = (time?: number): string =>
     time === undefined ? "never" : `${ago(now - time)} ago`;
   const rows = items.map((item) => [
-    printable(item.name),
+    nameOf(item, rename),
     item.machineName || "-",
-    item.method,
+    item.type === "cluster" ? "-" : item.method,
     since(item.lastBackupAt),
     item.bytes === undefined ? "-" : bytes(item.bytes),
-    noteOf(item),
+    rename(noteOf(item)),
   ]);
   const lines = [
+    ...methodLines(items),
+    ...exposureLines(items),
     `Last verified: ${since(verification.lastVerifiedAt)}`,
     ...(verification.error ? [`The verification FAILED: ${printable(verification.error)}`] : []),
     ...running.map(
@@ -100,9 +112,25 @@ export function statusText(status: BackupStatus, now: number): string {
   return `${settingsText(status)}\n${table([head, ...rows])}\n${lines.join("\n")}\n`;
 }
 
-function noteOf({ error, reason = "", onSameMachine }: BackupItemStatus): string {
-  if (error !== undefined) return `FAILED: ${printable(error)}`;
-  return onSameMachine ? "on the same machine: it would be lost with the data" : reason;
+function noteOf({ error, reason = "" }: BackupItemStatus): string {
+  return error === undefined ? reason : `FAILED: ${printable(error)}`;
+}
+
+/** Explains the methods that the items have. */
+function methodLines(items: readonly BackupItemStatus[]): string[] {
+  const used = Object.entries(METHODS).filter(([name]) =>
+    items.some(({ type, method }) => type !== "cluster" && method === name),
+  );
+  const text = used.map(([name, effect]) => `${name} (${effect})`).join(", ");
+  return text === "" ? [] : [`Methods: ${text}`];
+}
+
+/** Names the machines that have both data and its backups. */
+function exposureLines(items: readonly BackupItemStatus[]): string[] {
+  const exposed = items.filter(({ onSameMachine }) => onSameMachine);
+  return [...new Set(exposed.map(({ machineName }) => machineName))].map(
+    (name) => `The repository is on ${name} itself, so it would be lost with the data there.`,
+  );
 }
 
 /** Lists files, one a line. The name of a directory ends with a slash. */
@@ -115,12 +143,12 @@ export function filesText(files: readonly BackupFile[]): string {
 }
 
 /** Describes a restore, and how to keep or undo it. */
-export function restoredText(restored: readonly RestoredData[]): string {
+export function restoredText(restored: readonly RestoredData[], rename: Renamer): string {
   const lines = restored.flatMap(
     ({ name, machineName, backup, time, replaced, removal, missing }) => {
       const verb = missing ? "Partly restored" : "Restored";
       const done = [
-        `${verb} ${name} on ${machineName} from backup ${backup} of ${longTime(time)}`,
+        `${verb} ${rename(name)} on ${machineName} from backup ${backup} of ${longTime(time)}`,
         ...(missing ? missingLines(missing, machineName) : []),
       ];
       if (replaced === undefined) return done;

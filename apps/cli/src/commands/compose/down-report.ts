@@ -63,8 +63,12 @@ export function keptVolumeLines({ keptVolumes = [] }: DeploymentPlan): string[] 
     .map(({ name, reason }) => `  volume ${name}: kept, because ${REASONS[reason]}\n`);
 }
 
-/** Formats everything that a `down` would do. */
-export function dryRunText(result: DownResult, plan: DeploymentPlan): string {
+/** Formats everything that a `down` would do. `copies` are the kept volumes that are no path of a machine. */
+export function dryRunText(
+  result: DownResult,
+  plan: DeploymentPlan,
+  copies: readonly string[],
+): string {
   const { services, volumes, checkpoints = [] } = result;
   const { containers, images = [] } = plan;
   const oneOffs = containers.filter(({ service }) => !services.includes(service));
@@ -76,7 +80,7 @@ export function dryRunText(result: DownResult, plan: DeploymentPlan): string {
     ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),
     ...images.map((image) => `  remove image ${printable(image)}\n`),
     result.store ? "  delete the project's keys in the store\n" : "",
-    keptBindsText(result.kept),
+    keptBindsText(copies),
   ];
   return `${lines.join("")}Dry run: nothing was changed.\n`;
 }
@@ -86,15 +90,15 @@ export function summaryText(
   result: DownResult,
   plan: DeploymentPlan,
   request: DownRequest,
+  copies: readonly string[],
 ): string {
-  const binds = keptBindsText(result.kept);
+  const binds = keptBindsText(copies);
   const removedCount = plan.services.length + plan.containers.length + plan.volumes.length;
   if (removedCount === 0 && !result.unconfirmed) {
     return `Project ${result.project} is not deployed.\n${binds}`;
   }
 
-  const volumes = request.volumes === undefined ? " Volumes are kept." : "";
-  return `${outcomeOf(result, request)}.${volumes}\n${binds}`;
+  return `${outcomeOf(result, request)}.\n${binds}`;
 }
 
 function outcomeOf({ project, unconfirmed }: DownResult, { services }: DownRequest): string {
@@ -104,11 +108,10 @@ function outcomeOf({ project, unconfirmed }: DownResult, { services }: DownReque
   return services ? `Removed ${removed}` : `Project ${project} is down`;
 }
 
-/** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */
+/** Returns the lines that name the kept copies of bind mounts and the command that deletes them. */
 function keptBindsText(kept: readonly string[]): string {
   if (kept.length === 0) return "";
   const command = `flotilla volume rm ${kept.join(" ")}`;
-  const text =
-    "The data of bind mounts is kept, as in Docker. To delete it, except for a machine's own paths:";
+  const text = "The server's copies of the bind mounts are kept. To delete them:";
   return `${text}\n  ${command}\n`;
 }

@@ -58,17 +58,25 @@ export async function down(
 
   const plan = await fetchPlan(context, project, request);
   const planned = plannedResult(project, plan, request);
+  const copies = await withoutPathsInPlace(context, planned.kept);
   await acceptPlan(context, plan, options);
   if (options.dryRun) {
     printWarnings(context, plan);
     printConsequences(context, plan.undone);
-    return output.show(planned, () => dryRunText(planned, plan));
+    return output.show(planned, () => dryRunText(planned, plan, copies));
   }
 
   const undone = await remove(context, project, request, plan);
   const result = withUnconfirmed(planned, undone);
-  await output.show(result, () => summaryText(result, plan, request));
+  await output.show(result, () => summaryText(result, plan, request, copies));
   failIfUndone(context, undone);
+}
+
+/** Drops the volumes that only stand for a path of a machine. As under Docker, those need no mention. */
+async function withoutPathsInPlace({ api }: Context, names: readonly string[]): Promise<string[]> {
+  if (names.length === 0) return [];
+  const volumes = await api.volumes.list();
+  return names.filter((name) => volumes.some((one) => one.name === name && one.path === undefined));
 }
 
 /** Checks the options, and returns the project's name and the request for the cluster. */

@@ -20,7 +20,7 @@ const COMMIT_LENGTH = 8;
 const COLUMNS: Columns<Row> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
-  author: ({ author }) => printable(author ?? ""),
+  author: ({ author }) => (author === "the unix socket" ? "local admin" : printable(author ?? "")),
   action: ({ cause, restores, withData, notRestored, ...verdicts }) => {
     const data = notRestored ? " with some of the data" : " with data";
     const action = `${restores ? `${cause} to ${restores}` : cause}${withData ? data : ""}`;

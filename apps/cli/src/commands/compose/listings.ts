@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
-import type { ProcessInfo } from "@flotilla/client";
-import { isServiceContainer } from "@flotilla/client/internal/status";
+import type { Client, ProcessInfo, ProjectInfo } from "@flotilla/client";
+import { containerName, isServiceContainer } from "@flotilla/client/internal/status";
 import { replicaOf } from "@flotilla/deploy/internal";
 import { readPorts, readSnapshot } from "@flotilla/deploy/internal/light";
 import { definitionOf } from "@flotilla/deploy/internal/units";
@@ -47,7 +47,7 @@ export async function ls(
     throw new CliError(`cannot filter by "${filter}"`, { hint: "use name=TEXT", exitCode: 2 });
   }
   const [snapshot, known] = await Promise.all([readSnapshot(api), api.projects.list()]);
-  const filesByProject = new Map(known.map(({ name, source }) => [name, source?.composeFiles]));
+  const filesByProject = await configFiles(api, known);
   const names = new Set(snapshot.units.flatMap(({ compose }) => compose?.project ?? []));
   const projects = [...names].sort().flatMap((name) => {
     const containers = containersOf(selectDeployed(snapshot.units, name, []), snapshot);
@@ -67,6 +67,26 @@ export async function ls(
   if (options.format === "json") return output.write(`${JSON.stringify(projects)}\n`);
   const rows = projects.map((row) => [row.Name, row.Status, printable(row.ConfigFiles) || "-"]);
   await output.write(table([["NAME", "STATUS", "CONFIG FILES"], ...rows]));
+}
+
+/** Returns the Compose files of each project. Those that exist only in Git are named `URL#BRANCH:PATH`. */
+async function configFiles(
+  api: Client,
+  projects: readonly ProjectInfo[],
+): Promise<Map<string, readonly string[]>> {
+  const files = new Map(projects.map(({ name, source }) => [name, source?.composeFiles ?? []]));
+  // A commit is checked out below this path, which exists only while it is deployed.
+  const checkoutOf = (project: string): string => `/git/${project}/`;
+  const hasCheckout = files
+    .entries()
+    .some(([project, paths]) => paths.some((path) => path.startsWith(checkoutOf(project))));
+  for (const { project, url, branch = "" } of hasCheckout ? await api.git.list() : []) {
+    const checkout = checkoutOf(project);
+    const inGit = (path: string): string =>
+      path.startsWith(checkout) ? `${url}#${branch}:${path.slice(checkout.length)}` : path;
+    files.set(project, files.get(project)?.map(inGit) ?? []);
+  }
+  return files;
 }
 
 /** `flotilla compose images`. It shows what the containers have, even if a tag has moved since. */
@@ -90,7 +110,7 @@ export async function images(
       /^(.*?)(?::([\w.-]+))?(?:@.*)?$/.exec(reference) ?? [];
     rows.push({
       ID: digest,
-      ContainerName: name.replace(/\.service$/, "").replace("@", "-"),
+      ContainerName: containerName({ unit, state: undefined }),
       Repository: repository,
       Tag: tag,
       Platform: image?.platforms.join(",") ?? "",

@@ -11,7 +11,7 @@ import { refuseReturned } from "../../migrate/guard/returned.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
-import { nameOf, offersText, omittedRow } from "../../projects/checkpoints.js";
+import { nameOf, offersText, omittedRow, withShownNames } from "../../projects/checkpoints.js";
 import { follow } from "../../projects/deployment/follow.js";
 import { acceptPlan, printConsequences, printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
@@ -65,9 +65,10 @@ async function printDryRun(
   const plan = await context.api.deployments.plan(project, request);
   printWarnings(context, plan);
   printConsequences(context, plan.consequences);
-  const access = await accessRows(context, project, plan);
-  const format = request.data ? dataPlanText : dryRunText;
-  await context.output.show(plan, () => format(project, plan, access));
+  const text = request.data
+    ? await dataPlanText(context, project, plan)
+    : dryRunText(project, plan, await accessRows(context, project, plan));
+  await context.output.show(plan, () => text);
 }
 
 /** Restores the services of a revision, and leaves the data as it is. */
@@ -121,7 +122,7 @@ async function rollbackData(
 ): Promise<void> {
   const { api, output } = context;
   const plan = await api.deployments.plan(project, request);
-  const text = dataPlanText(project, plan, await accessRows(context, project, plan));
+  const text = await dataPlanText(context, project, plan);
 
   // The question must not come without its subject, even with -o json.
   if (yes) await output.say(text);
@@ -149,7 +150,7 @@ async function rollbackData(
     ...(omitted.length > 0 && { omitted }),
   };
   const undo = `To undo it: flotilla compose -p ${project} rollback --data ${checkpointOf}\n`;
-  const names = printable(omitted.map(({ name }) => name).join(", "));
+  const names = printable((await withShownNames(api, omitted)).map(({ name }) => name).join(", "));
   const advice = (checkpointOf ? undo : "") + (names ? `Not restored: ${names}\n` : "");
   if (detach) return output.show(result, () => advice);
 
@@ -171,8 +172,14 @@ function dryRunText(project: string, plan: DeploymentPlan, access: readonly stri
   return text || `Project ${project} already runs revision ${plan.restores}.\n`;
 }
 
-function dataPlanText(project: string, plan: DeploymentPlan, access: readonly string[][]): string {
-  const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
+async function dataPlanText(
+  context: Context,
+  project: string,
+  plan: DeploymentPlan,
+): Promise<string> {
+  const { restores, restoresData: { at = 0, data = [] } = {} } = plan;
+  const omitted = await withShownNames(context.api, plan.restoresData?.omitted);
+  const access = await accessRows(context, project, plan);
   const rows = data.map((item) => ["restore", nameOf(item), `on ${item.machineName}`]);
   const kept = plan.checkpoint?.revision;
   return [

@@ -63,9 +63,7 @@ export async function pull(
     const skip =
       (isLocal(reference) && "no registry has its image") ||
       ((policy === "never" || policy === "build") && `its pull_policy is ${policy}`) ||
-      (/^(missing|if_not_present)$/.test(policy ?? "") &&
-        isPresent &&
-        "the cluster has its image") ||
+      (/^(missing|if_not_present)$/.test(policy ?? "") && isPresent && "its image is present") ||
       (build !== undefined && options.ignoreBuildable && "its image can be built");
     if (skip && !options.quiet) context.note(printable(`Skipped ${service}: ${skip}`));
     if (skip || done.has(reference)) continue;
@@ -147,7 +145,7 @@ export async function push(
   const known = options.ignoreMissing && (await context.api.images.list({ project: project.name }));
   for (const tag of tags) {
     if (known && digestOf(tag, known) === undefined) {
-      if (!options.quiet) context.note(printable(`Skipped ${tag}: the cluster does not have it`));
+      if (!options.quiet) context.note(printable(`Skipped ${tag}: Flotilla does not have it`));
       continue;
     }
     await transfer(context, environment, "push", tag, {

@@ -90,10 +90,7 @@ it.for(UNCONFIRMED)("removes a container that %s, and fails", async ([, situatio
     hint: expect.stringContaining("--accept may-still-run:db-1"),
     exitCode: 1,
   });
-  expect(printed).toEqual([
-    "  db: removed",
-    "Removed project shop, but db-1 may still run. Volumes are kept.",
-  ]);
+  expect(printed).toEqual(["  db-1: removed", "Removed project shop, but db-1 may still run."]);
 });
 
 it("succeeds with a warning if the undone work is accepted", async () => {

@@ -52,7 +52,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "-w, --watch": VERBS["watch"] ?? "",
   },
   build: {
-    "--builder <name>": "the cluster builds with its own builder",
+    "--builder <name>": "Flotilla builds with its own builder",
     "--check": "flotilla compose config checks the Compose file",
     "--print": "flotilla compose config prints the build settings",
     "--provenance <value>": NO_ATTESTATIONS,

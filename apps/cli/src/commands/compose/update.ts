@@ -4,7 +4,12 @@ import { type DeployEvent, type ProjectPlan, updateProject } from "@flotilla/dep
 import { familiarReference, parseReference } from "@flotilla/image/reference";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
+import {
+  checkpointText,
+  dataRows,
+  pauseWarning,
+  withShownCheckpoint,
+} from "../../projects/checkpoints.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
 import { printDeployment } from "../../projects/deployment/print-deployment.js";
 import { undoLines } from "../../projects/deployment/undo-command.js";
@@ -55,7 +60,8 @@ async function printEvent(context: Context, project: string, event: DeployEvent)
   if (event.type === "images-checked") {
     await output.say(`Images of project ${project}:\n${dataRows(event.images.map(imageRow))}`);
   } else if (event.type === "planned") {
-    await output.say(restartsText(event.plan) + checkpointText(event.plan));
+    const shown = await withShownCheckpoint(context.api, event.plan);
+    await output.say(restartsText(shown) + checkpointText(shown));
     const pause = pauseWarning(event.plan);
     if (pause !== undefined) context.warn(requested(pause));
   }

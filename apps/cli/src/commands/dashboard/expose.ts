@@ -84,7 +84,7 @@ async function waitUntilServed(api: Client, host: string): Promise<IngressInfo> 
     if (isHopeless || performance.now() > deadline) {
       const cause = proxies[0]?.error ?? certificate?.error ?? "no proxy is ready";
       throw new CliError(`the dashboard is not served at ${host} yet: ${cause}`, {
-        hint: "the cluster keeps trying; see flotilla doctor, or undo it with flotilla dashboard unexpose",
+        hint: "Flotilla keeps trying; see flotilla doctor, or undo it with flotilla dashboard unexpose",
       });
     }
     await sleep(POLL_MS);

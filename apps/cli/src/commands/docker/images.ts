@@ -98,7 +98,7 @@ export const tag: Verb = async ({ context }, [source = "", target = ""]) =>
 /** `flotilla docker login`. */
 export const login: Verb<LoginOptions> = async ({ context }, [server], options) => {
   await logIn(muted(context), server, options);
-  context.note("The login is stored in the cluster, for all of its machines.");
+  context.note("Flotilla has stored the login on the server.");
   await context.output.write("Login Succeeded\n");
 };
 

@@ -74,9 +74,7 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
   const [parent, mode] = known.map((key) => opt.findLast((one) => one.startsWith(`${key}=`)));
   for (const other of opt.filter((one) => one !== parent && one !== mode)) {
     warn(
-      harmless(
-        printable(`warning: --opt ${other} is ignored: the cluster's network settings apply`),
-      ),
+      harmless(printable(`warning: --opt ${other} is ignored: Flotilla's network settings apply`)),
     );
   }
   const settings: Omit<NetworkSubnet, "subnet"> = {

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Client } from "@flotilla/client";
 import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/internal/docker";
 import { CliError } from "../../errors.js";
+import { renamerFor } from "../../output/display-names.js";
 import { printable } from "../../output/printable.js";
 import { labelsText } from "../../projects/docker-listing.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
@@ -61,9 +62,9 @@ export const rm: Verb<{ force?: boolean }> = async ({ context }, names, { force 
     if (users === undefined && !force) throw new CliError(printable(`no such volume: ${name}`));
     if (users?.length) {
       const hint = "remove those containers first, even if they are stopped";
-      throw new CliError(`cannot remove ${name}: volume is in use by ${users.join(", ")}`, {
-        hint,
-      });
+      const rename = await renamerFor(context.api, users);
+      const containers = users.map(rename).join(", ");
+      throw new CliError(`cannot remove ${name}: volume is in use by ${containers}`, { hint });
     }
     if (users !== undefined) await context.api.volumes.remove(name);
     await context.output.write(`${name}\n`);

@@ -2,6 +2,7 @@ import type { Finding } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "../../command-context.js";
 import { Exit } from "../../errors.js";
+import { renamerFor } from "../../output/display-names.js";
 import { formatOption } from "../../output/format-option.js";
 import { addAccept } from "./accept.js";
 
@@ -17,12 +18,15 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
     .action(async (_: unknown, command: Command) => {
       const { api, output, paint } = context(command);
       const { findings, accepted = [], machinesChecked } = await api.doctor();
+      const subjects = findings.map(({ where, subject = where, what }) => `${subject} ${what}`);
+      const rename = await renamerFor(api, output.isData ? [] : subjects);
       await output.show(findings, () => {
         const lines = shortened(findings).map(
           ({ severity, where, subject = where, what, hint, cause }) => {
             const label = paint(severity === "error" ? "red" : "yellow", severity);
             const indent = cause === undefined ? "" : "    ";
-            return `${indent}${label}: ${subject}: ${what}\n${indent}  hint: ${hint}\n`;
+            const text = subject === "cluster" ? what : `${subject}: ${what}`;
+            return `${indent}${label}: ${rename(text)}\n${indent}  hint: ${hint}\n`;
           },
         );
         const roots = findings.filter(({ cause }) => cause === undefined).length;

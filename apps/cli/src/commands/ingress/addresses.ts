@@ -84,7 +84,7 @@ async function add(context: Context, name: string, flags: AddFlags): Promise<voi
         ? `no machine holds it: ${reasons.slice(0, 3).join("; ") || "none can run Caddy"}`
         : `its command has not succeeded on ${nameOf(holder)}: ${error ?? "it is still running"}`;
     throw new CliError(`${name} was added, but ${cause}`, {
-      hint: `the cluster keeps trying; to undo this, run flotilla ingress address rm ${name}`,
+      hint: `Flotilla keeps trying; to undo this, run flotilla ingress address rm ${name}`,
     });
   }
 }

@@ -76,10 +76,7 @@ it("rebalance prints the moves as JSON even if the wait times out", async () => 
 
 it("drain reports each unit that moves", async () => {
   const [printed] = await run("drain n-a");
-  expect(printed).toEqual([
-    "Unit web.service moves from n-a to n-b",
-    "Machine a.../10.0.0.1 is drained",
-  ]);
+  expect(printed).toEqual(["Unit web.service moves from n-a to n-b", "Machine n-a is drained"]);
 });
 
 it.each([
@@ -131,7 +128,7 @@ it("drain waits until the volume of a stopped unit has left", async () => {
   expect(looks).toBe(5);
   expect(printed.slice(-2)).toEqual([
     "Unit web.service moves from n-a to n-b",
-    "Machine a.../10.0.0.1 is drained",
+    "Machine n-a is drained",
   ]);
 });
 
@@ -143,7 +140,7 @@ it("drain waits for the last unit's health for as long as the cluster does", asy
   expect(printed).toEqual([
     "Unit web.service moves from n-a to n-b",
     "waiting for n-a to be empty: web.service is starting on its new machine",
-    "Machine a.../10.0.0.1 is drained",
+    "Machine n-a is drained",
   ]);
   const [limited] = await run("drain n-a --block-attempts 5", "table", 0, starting);
   expect(limited.at(-1)).toContain("gave up waiting");
@@ -153,7 +150,7 @@ it("drain warns of a unit that the cluster no longer waits for", async () => {
   const [printed] = await run("drain n-a", "table", 0, [{ from: "a", isAwaited: false }]);
   expect(printed.slice(1)).toEqual([
     "warning: web.service has left n-a, but is not healthy; see flotilla status web.service",
-    "Machine a.../10.0.0.1 is drained",
+    "Machine n-a is drained",
   ]);
 });
 

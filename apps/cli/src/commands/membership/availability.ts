@@ -9,7 +9,7 @@ import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { withFormat } from "../../output/format-option.js";
-import { machineLegend, machineNames, nameText } from "../../output/machine-names.js";
+import { machineNames, nameText } from "../../output/machine-names.js";
 
 /** Adds `cordon`, `uncordon` and `drain`. */
 export function addAvailability(parent: Command, context: ContextOf): void {
@@ -373,6 +373,6 @@ async function untilMoved(
   await untilArrived(context, moved, options);
 }
 
-function legend({ output }: Context, { id, name, ip }: MachineInfo): string {
-  return output.terminal ? nameText(id, name, output) : machineLegend(id, ip, output.full);
+function legend({ output }: Context, { id, name }: MachineInfo): string {
+  return nameText(id, name, output);
 }

@@ -88,7 +88,7 @@ export async function removePool(
     for (const line of lines) if (!printed.has(line)) await output.say(`${line}\n`);
     for (const line of lines) printed.add(line);
     if (performance.now() > deadline) {
-      const hint = "the cluster keeps trying; see flotilla doctor";
+      const hint = "Flotilla keeps trying; see flotilla doctor";
       throw new CliError(`the pool ${name} still has machines`, { hint });
     }
     await sleep(POLL_MS);

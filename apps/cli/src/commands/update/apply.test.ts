@@ -9,7 +9,7 @@ it("publishes nothing to a cluster that has a machine before 0.7.0", async () =>
   ];
   await expect(apply({ api: { updates, machines } }, {}, {})).rejects.toMatchObject({
     code: "update-conflict",
-    message: "cannot update the cluster: n2 runs a release before 0.7.0",
+    message: "cannot update Flotilla: n2 runs a release before 0.7.0",
     hint: expect.stringContaining("first update to 0.7.0"),
   });
   expect(updates.publish).not.toHaveBeenCalled();
@@ -34,7 +34,7 @@ function applyWith(up: string, down: string): Promise<void> {
 it("refuses while a machine is down that last ran a release before 0.7.0", async () => {
   await expect(applyWith("0.7.0", "0.6.0+0123456789ab")).rejects.toMatchObject({
     code: "update-conflict",
-    message: "cannot update the cluster: n2 is down, and last ran a release before 0.7.0",
+    message: "cannot update Flotilla: n2 is down, and last ran a release before 0.7.0",
     hint: expect.stringContaining("flotilla machine remove n2"),
   });
 });

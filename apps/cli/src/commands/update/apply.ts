@@ -38,7 +38,7 @@ export async function apply(
   const [before, machines] = await Promise.all([api.updates.status(), api.machines()]);
   // An archive may be the release that such a cluster has to pass through.
   if (!options.archive?.length) {
-    requireSupported(machines, "update the cluster");
+    requireSupported(machines, "update Flotilla");
     refuseOutdatedDownMachines(before);
   }
   const architectures = new Set(machines.flatMap(({ architecture }) => architecture ?? []));
@@ -91,7 +91,7 @@ function refuseOutdatedDownMachines({ machines }: UpdateStatus): void {
 
   const [verb, each] = names.length === 1 ? ["is", "it"] : ["are", "each"];
   const reason = `${names.join(", ")} ${verb} down, and last ran a release before ${OLDEST_RELEASE}`;
-  throw new CliError(`cannot update the cluster: ${reason}`, {
+  throw new CliError(`cannot update Flotilla: ${reason}`, {
     code: "update-conflict",
     hint: `start ${each} and update it to ${OLDEST_RELEASE} first, or run flotilla machine remove ${names.join(" ")}`,
   });
@@ -99,7 +99,7 @@ function refuseOutdatedDownMachines({ machines }: UpdateStatus): void {
 
 function upToDateText({ machines }: UpdateStatus, version: string): string {
   const others = machines.filter((machine) => machine.version !== version);
-  if (others.length === 0) return `The cluster is up to date: all machines run ${version}.\n`;
+  if (others.length === 0) return `Flotilla is up to date: all machines run ${version}.\n`;
   const lines = others.map(({ name, state, version: own }) => {
     const reason = state === "down" ? "is down" : "is not selected";
     return `${printable(`${name} ${reason}, and has ${own || "an unknown version"}.`)}\n`;

@@ -11,11 +11,15 @@ import { type Command, Option } from "commander";
 import { untilArrived } from "../../cluster-units/replaced.js";
 import type { Context, ContextOf } from "../../command-context.js";
 import { lossText, standbyText } from "../../descriptions/standby.js";
+import { isPathInPlace, renamerFor } from "../../output/display-names.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
 import { addSnapshots } from "./snapshots.js";
 import { unlinkedText } from "./unlinked.js";
+
+/** The columns of `volume ls` for scripts. A reader gets `used-by` in place of `units`. */
+const SCRIPT_FIELDS = "name,machine,state,units,size";
 
 /** Adds `flotilla volume` and `flotilla volume move --unit`. */
 export function addVolumes(program: Command, context: ContextOf): void {
@@ -23,9 +27,9 @@ export function addVolumes(program: Command, context: ContextOf): void {
   volume
     .command("ls")
     .alias("list")
-    .description("list volumes, their machines and the units that use them")
-    .option("--fields <names>", "comma-separated columns", "name,machine,state,units,size")
-    .option("--no-legend", "omit the heading")
+    .description("list volumes and the containers that use them; -o wide adds bind mounts")
+    .option("--fields <names>", "comma-separated columns, of all volumes", SCRIPT_FIELDS)
+    .option("--no-legend", "omit the heading, and list all volumes with the default --fields")
     .addOption(formatOption())
     .action(({ fields }: { fields: string }, command: Command) =>
       list(
@@ -161,7 +165,15 @@ function moveText(
   ].join("");
 }
 
-async function list({ api, output }: Context, fields: string[], isDefault: boolean): Promise<void> {
+async function list({ api, output }: Context, given: string[], isDefault: boolean): Promise<void> {
+  const isForReader = isDefault && output.legend;
+  const fields = given.map((field) => (isForReader && field === "units" ? "used-by" : field));
+  const volumes = await api.volumes.list({ sizes: fields.includes("size") });
+  const named = fields.includes("used-by") && !output.isData ? volumes : [];
+  const rename = await renamerFor(
+    api,
+    named.flatMap(({ units }) => units),
+  );
   const columns: Columns<VolumeInfo> = {
     name: ({ name }) => name,
     id: ({ id }) => id,
@@ -173,12 +185,21 @@ async function list({ api, output }: Context, fields: string[], isDefault: boole
     path: ({ path = "" }) => path,
     standby: ({ standby }) => (standby ? standbyText(standby) : "-"),
     lost: ({ standby }) => (standby?.failovers[0] ? lossText(standby.failovers[0]) : "-"),
-    units: ({ units, destination }) =>
-      units.map((unit) => (destination ? `${unit}:${destination}` : unit)).join(", "),
+    units: usersText,
+    "used-by": (volume) => usersText({ ...volume, units: volume.units.map(rename) }),
   };
-  const volumes = await api.volumes.list({ sizes: fields.includes("size") });
   if (isDefault && volumes.some(({ state }) => state === "orphaned")) fields.push("id");
   if (isDefault && volumes.some(({ standby }) => standby)) fields.push("standby");
   if (isDefault && volumes.some(({ standby }) => standby?.failovers.length)) fields.push("lost");
-  await output.show(volumes, (all) => rowsText(all, columns, fields, output));
+
+  // As under Docker, a bind mount is no volume. It is listed beside the data that a restore has replaced.
+  const hasOtherCopy = (volume: VolumeInfo): boolean =>
+    volumes.some((other) => other !== volume && other.name === volume.name);
+  const isShown = (volume: VolumeInfo): boolean =>
+    !isForReader || output.wide || !isPathInPlace(volume) || hasOtherCopy(volume);
+  await output.show(volumes, (all) => rowsText(all.filter(isShown), columns, fields, output));
+}
+
+function usersText({ units, destination }: VolumeInfo): string {
+  return units.map((unit) => (destination ? `${unit}:${destination}` : unit)).join(", ");
 }

@@ -1,8 +1,8 @@
 import type { DeploymentFailure, DeploymentInfo } from "@flotilla/client";
-import { withComposeNames } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError, errorText } from "../../errors.js";
+import { renamerFor } from "../../output/display-names.js";
 import { printable } from "../../output/printable.js";
 import { atomicLines } from "./atomic-lines.js";
 import { lastLines } from "./last-lines.js";
@@ -86,10 +86,7 @@ async function errorOf({ api }: Context, failure: DeploymentFailure): Promise<Cl
   const exitCode = code === "timeout" ? TIMED_OUT : 1;
 
   // The scheduler's reasons name units, such as the one that has a port.
-  const namesUnits = [message, ...details].some((text) => text.includes(".service"));
-  const units = namesUnits ? await api.units().catch(() => []) : [];
-  const inWords = (text: string): string =>
-    withComposeNames(text, (name) => units.find((other) => other.name === name));
+  const inWords = await renamerFor(api, [message, ...details]);
   return new CliError(inWords(message), {
     code,
     hint,

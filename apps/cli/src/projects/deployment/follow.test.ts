@@ -1,5 +1,5 @@
-import { expect, it } from "vitest";
-import { follow } from "./follow.js";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { follow, ProgressPrinter } from "./follow.js";
 
 it.each(["done", "cancelled"])(
   "prints a warning's hint on its own line once it is %s",
@@ -95,3 +95,23 @@ it.each([
     );
   },
 );
+
+it("reports a slow checkpoint although no further state arrives", async () => {
+  vi.useFakeTimers({ toFake: ["performance", "setTimeout", "clearTimeout"] });
+  onTestFinished(() => vi.useRealTimers());
+  const printed: string[] = [];
+  const deployment = {
+    action: "up",
+    phase: "running",
+    data: "applying",
+    checkpointOf: 1,
+    services: [],
+    containers: [],
+  };
+  const context = { output: { say: async (text: string) => printed.push(text) } };
+  using printer = new ProgressPrinter(context, { deployment, plan: { containers: [] } });
+  await printer.print(deployment);
+  expect(printed).toEqual([]);
+  await vi.runAllTimersAsync();
+  expect(printed).toEqual(["  checkpoint of revision 1: still being taken\n"]);
+});

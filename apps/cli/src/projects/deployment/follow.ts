@@ -8,7 +8,12 @@ import { printingOptions } from "../deploy-context.js";
 import { failIfUndone } from "../undone.js";
 import { explainFailure } from "./explain-failure.js";
 import { lastLines } from "./last-lines.js";
-import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
+import {
+  type ProgressLine,
+  ProgressLines,
+  type ProgressOptions,
+  SLOW_MS,
+} from "./progress-lines.js";
 import { checkpointUndoText } from "./undo-command.js";
 
 /** A deployment to follow. */
@@ -56,6 +61,8 @@ export class ProgressPrinter implements Disposable {
   /** The deployment whose progress it prints. The rollback of an atomic one follows it. */
   #id: string;
   readonly #interruption: Disposable;
+  /** Reports the steps that turn out to be slow, if no further state arrives. */
+  #slowTimer: NodeJS.Timeout | undefined;
 
   constructor(context: Context, followed: Followed) {
     const { note } = context;
@@ -65,7 +72,7 @@ export class ProgressPrinter implements Disposable {
     this.#lines = new ProgressLines(followed);
     this.#id = followed.deployment.id;
     this.#interruption = onInterrupt(() => {
-      note("Interrupted. The cluster continues the deployment.");
+      note("Interrupted. The deployment continues.");
       note(`  hint: flotilla compose -p ${project} follow shows its progress`);
       note(`  hint: flotilla compose -p ${project} cancel stops it`);
     });
@@ -73,16 +80,22 @@ export class ProgressPrinter implements Disposable {
 
   /** Prints what has changed since the previous state. */
   async print(state: DeploymentInfo): Promise<void> {
+    clearTimeout(this.#slowTimer);
     if (state.id !== this.#id) {
       this.#id = state.id;
       this.#lines = new ProgressLines({ deployment: state });
       await this.#context.output.say("Rolling back, because the deployment is atomic\n");
     }
-    for (const line of this.#lines.next(state)) {
-      await printProgress(this.#context, line);
-    }
+    await this.#printLines(state);
+    // The next write reports a closed output. A timer can fire slightly early.
+    const printAgain = (): void => void this.#printLines(state).catch(() => undefined);
+    this.#slowTimer = setTimeout(printAgain, SLOW_MS + 100);
     const undo = await checkpointUndoText(this.#context, state);
     if (undo) await this.#context.output.say(undo);
+  }
+
+  async #printLines(state: DeploymentInfo): Promise<void> {
+    for (const line of this.#lines.next(state)) await printProgress(this.#context, line);
   }
 
   /** Throws an error again. If it is the deployment's failure, it is first explained. */
@@ -97,6 +110,7 @@ export class ProgressPrinter implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    clearTimeout(this.#slowTimer);
     this.#interruption[Symbol.dispose]();
   }
 }

@@ -4,9 +4,10 @@ import type {
   DeploymentPlan,
   ServiceProgress,
 } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { shownName } from "../deployed.js";
-import { isLarge, type ReplicaEvent, ReplicaSummary } from "./replica-summary.js";
+import { isIntermediate, isLarge, type ReplicaEvent, ReplicaSummary } from "./replica-summary.js";
 
 /** One line of progress. */
 export interface ProgressLine {
@@ -33,7 +34,15 @@ interface SeenContainer {
   readonly hash: string | undefined;
   /** Its restart count when it was first seen with that file. */
   readonly initialRestarts: number;
+  /** Since when it has had its status, as `performance.now()` gives it. */
+  readonly since: number;
+  readonly status: ContainerProgress["status"];
+  /** False while the line of an intermediate status is not due yet. */
+  readonly isReported: boolean;
 }
+
+/** A step on the way to a result gets a line only once it has taken this long, in milliseconds. */
+export const SLOW_MS = 5_000;
 
 /** Many programs exit until their database is up, so a few restarts are not worth a warning. */
 const RESTARTS_MAX = 4;
@@ -57,6 +66,8 @@ export class ProgressLines {
   readonly #seen = new Map<string, SeenContainer>();
   readonly #summary = new ReplicaSummary();
   #previousContainers: readonly ContainerProgress[] = [];
+  /** Since when the deployment has been working on data. */
+  #dataSince: number | undefined;
 
   constructor(options: ProgressOptions) {
     const { deployment, plan, onlyCreates } = options;
@@ -67,7 +78,7 @@ export class ProgressLines {
 
     // Mark the initial state as seen, except for its warnings: the user knows it from the plan.
     const containers = deployment.containers.map((container) => ({ ...container, warnings: [] }));
-    this.#containerLines({ ...deployment, containers });
+    this.#containerLines({ ...deployment, containers }, true);
     this.#summary.countReplicas(containers);
   }
 
@@ -76,9 +87,10 @@ export class ProgressLines {
     if (info.waitingFor !== undefined) return this.#once(`waiting for ${info.waitingFor}`);
     // Containers are left out while they are paused for their data, because they would seem to fail.
     if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
+    const showsSteps = this.#options.plan === undefined || !isActiveDeployment(info);
     return [
       ...this.#dataLines(info),
-      ...this.#summary.condense(this.#containerLines(info), info),
+      ...this.#summary.condense(this.#containerLines(info, showsSteps), info),
       ...info.services.flatMap((service) => this.#serviceLines(service, info)),
       ...info.services.flatMap((service) => this.#downLines(service, info)),
     ];
@@ -88,13 +100,22 @@ export class ProgressLines {
   #dataLines({ action, data, checkpointOf }: DeploymentInfo): ProgressLine[] {
     if (data === undefined || data === "failed") return [];
     const isDone = data === "done";
-    if (action === "rollback") return this.#once(`data: ${isDone ? "restored" : "restoring"}`);
-    if (!checkpointOf) return this.#once(`data: ${isDone ? "copied" : "copying"}`);
-    return this.#once(`checkpoint of revision ${checkpointOf}: ${isDone ? "taken" : "taking"}`);
+    if (!isDone) {
+      this.#dataSince ??= performance.now();
+      if (this.#options.plan !== undefined && !isSlow(this.#dataSince)) return [];
+    }
+    const line = (subject: string, result: string): ProgressLine[] =>
+      this.#once(`${subject}: ${isDone ? result : `still being ${result}`}`);
+    if (action === "rollback") return line("data", "restored");
+    if (!checkpointOf) return line("data", "copied");
+    return line(`checkpoint of revision ${checkpointOf}`, "taken");
   }
 
-  /** Reports the statuses, restarts, warnings and removals of containers. */
-  #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {
+  /**
+   * Reports the statuses, restarts, warnings and removals of containers. With `showsSteps`, an
+   * intermediate status is reported at once.
+   */
+  #containerLines({ containers, services }: DeploymentInfo, showsSteps: boolean): ProgressLine[] {
     const restarts = containers
       .filter((container) => container.restarted)
       .flatMap((container) => {
@@ -112,10 +133,10 @@ export class ProgressLines {
     const serviceOf = (container: ContainerProgress): ServiceProgress | undefined =>
       services.find(({ service }) => service === container.service);
     const statuses = containers.flatMap((container) =>
-      this.#statusLines(container, serviceOf(container)),
+      this.#statusLines(container, serviceOf(container), showsSteps),
     );
 
-    // A service that is removed whole gets one line of its own instead.
+    // A service that is removed whole gets its lines when that is done.
     const units = new Set(containers.map((container) => container.unit));
     const removals = this.#previousContainers
       .filter((container) => !units.has(container.unit))
@@ -129,24 +150,34 @@ export class ProgressLines {
   }
 
   /** Reports a container's status if it has changed. */
-  #statusLines(container: ContainerProgress, service: ServiceProgress | undefined): ProgressLine[] {
+  #statusLines(
+    container: ContainerProgress,
+    service: ServiceProgress | undefined,
+    showsSteps: boolean,
+  ): ProgressLine[] {
     const { unit, status, machine, machineName, hash, detail, restarts } = container;
     const isReplica = unit.includes("@");
     const id = isReplica ? unit : `${unit} ${machine}`;
     const previous = this.#seen.get(id);
     const statusKey = statusKeyOf(container);
-    if (status === "pending" || previous?.statusKey === statusKey) return [];
+    if (status === "pending" || (previous?.statusKey === statusKey && previous.isReported))
+      return [];
 
     const hasSameFile = previous !== undefined && previous.hash === hash;
     const initialRestarts = hasSameFile ? previous.initialRestarts : restarts;
-    this.#seen.set(id, { statusKey, hash, initialRestarts });
-    if (status === "stopped" && previous === undefined) return [];
+    const since = previous?.status === status ? previous.since : performance.now();
+    const isStep = isIntermediate(status) && !showsSteps;
+    const wasNeverStarted = status === "stopped" && previous === undefined;
+    const isReported = wasNeverStarted || !isStep || isSlow(since);
+    this.#seen.set(id, { statusKey, hash, initialRestarts, status, since, isReported });
+    if (wasNeverStarted || !isReported) return [];
 
     const where = machineName ? ` on ${machineName}` : "";
     const why = detail ? `: ${detail}` : "";
     const notes = this.#waitingNotes(container, service, restarts - initialRestarts);
     const event = { container, what: status };
-    return [{ text: `${shownName(container)}: ${status}${where}${why}`, event }, ...notes];
+    const text = `${shownName(container)}: ${isStep ? "still " : ""}${status}${where}${why}`;
+    return [{ text, event }, ...notes];
   }
 
   /** Says how long the deployment waits for a container that seems to have failed. */
@@ -165,7 +196,7 @@ export class ProgressLines {
       return this.#once(`${name}: keeps exiting; ${reason}`, { journalOf: unit, event });
     }
     if (status === "unhealthy" && service?.patient) {
-      const reason = "it may be migrating data in a volume";
+      const reason = "it may be migrating data";
       const event = { container, what: "may be migrating data" };
       return this.#once(`${name}: still waiting, because ${reason}; ${limit}`, { event });
     }
@@ -186,7 +217,7 @@ export class ProgressLines {
   #serviceLines({ service, action, state }: ServiceProgress, info: DeploymentInfo): ProgressLine[] {
     if (isOneOf(state, ["reverting", "reverted"])) return this.#once(`${service}: rolling back`);
     if (state !== "done") return [];
-    if (action === "remove") return this.#once(`${service}: removed`);
+    if (action === "remove") return this.#removalLines(service);
 
     const results = this.#showsStatus ? [] : this.#resultLines(service, info);
     const { plan, onlyCreates } = this.#options;
@@ -195,6 +226,14 @@ export class ProgressLines {
 
     const schedule = action === "stop" ? "schedule stopped" : "scheduled";
     return [...this.#once(`${service}: ${schedule}`), ...results];
+  }
+
+  /** Reports a removed service by the names of its containers, unless it had none or many. */
+  #removalLines(service: string): ProgressLine[] {
+    const planned = this.#options.plan?.containers ?? [];
+    const own = planned.filter((container) => container.service === service).map(shownName);
+    const names = own.length === 0 || isLarge(own.length) ? [service] : own;
+    return names.flatMap((name) => this.#once(`${name}: removed`));
   }
 
   /** Reports the planned actions of a service's containers as done. Restarts have their lines already. */
@@ -220,6 +259,10 @@ export class ProgressLines {
     this.#returnedTexts.add(text);
     return [{ text, ...details }];
   }
+}
+
+function isSlow(since: number): boolean {
+  return performance.now() - since >= SLOW_MS;
 }
 
 /** Tells whether a service's old version is gone, and its new one runs but does not serve. */

@@ -1,10 +1,15 @@
-import { expect, it } from "vitest";
-import { ProgressLines } from "./progress-lines.js";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { ProgressLines, SLOW_MS } from "./progress-lines.js";
 
 const times = (count, status) => Array(count).fill(status);
 
 /** Returns the lines of an `up` in which the replicas of `web` go through these lists of statuses. */
-function linesOf(initial, ...later) {
+const linesOf = (initial, ...later) => linesAtPace(0, initial, later);
+
+/** Like {@link linesOf}, if each list lasts for `stepMs`. */
+function linesAtPace(stepMs, initial, later) {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => vi.useRealTimers());
   const infoOf = (statuses, isLast) => ({
     action: "up",
     phase: isLast ? "done" : "running",
@@ -21,12 +26,33 @@ function linesOf(initial, ...later) {
   const plan = { services: [], containers: [] };
   const progress = new ProgressLines({ deployment: infoOf(initial, false), plan });
   return later
-    .flatMap((statuses) => progress.next(infoOf(statuses, statuses === later.at(-1))))
+    .flatMap((statuses) => {
+      vi.advanceTimersByTime(stepMs);
+      return progress.next(infoOf(statuses, statuses === later.at(-1)));
+    })
     .map(({ text }) => text);
 }
 
 it("prints a line for each of ten replicas", () => {
   expect(linesOf([], times(10, "running"))).toHaveLength(10);
+});
+
+it("prints only the result of a quick restart", () => {
+  expect(linesOf(["healthy"], ["stopping"], ["starting"], ["healthy"])).toEqual([
+    "web-1: healthy on m1",
+  ]);
+});
+
+it("says once that a start is slow", () => {
+  const steps = [["starting"], ["starting"], ["starting"], ["healthy"]];
+  expect(linesAtPace(SLOW_MS, [], steps)).toEqual([
+    "web-1: still starting on m1",
+    "web-1: healthy on m1",
+  ]);
+});
+
+it("prints the status in which a deployment leaves a container", () => {
+  expect(linesOf([], ["starting"], ["starting"])).toEqual(["web-1: starting on m1"]);
 });
 
 it("sums up 150 replicas that start one by one", () => {

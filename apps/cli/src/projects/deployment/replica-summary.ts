@@ -32,6 +32,11 @@ const EXPECTED = new Set(["running", "healthy", "completed", "restarted", "remov
 /** The steps towards those results. They are not counted. */
 const INTERMEDIATE = new Set(["starting", "stopping", "stopped"]);
 
+/** Tells whether a status is only a step towards a result. */
+export function isIntermediate(status: string): boolean {
+  return INTERMEDIATE.has(status);
+}
+
 /** Tells whether a service has too many containers to print a line for each. */
 export function isLarge(replicas: number): boolean {
   return replicas > REPLICAS_MAX;

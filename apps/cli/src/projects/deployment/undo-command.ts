@@ -1,11 +1,17 @@
-import { ClientError, type DeploymentInfo, type DeploymentPlan } from "@flotilla/client";
+import {
+  type Client,
+  ClientError,
+  type DeploymentInfo,
+  type DeploymentPlan,
+} from "@flotilla/client";
 import { ownUndoOf, type Undo, undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
+import { withShownNames } from "../checkpoints.js";
 
 /** Returns the words that introduce a rollback with this plan. */
-type Purpose = (plan: DeploymentPlan) => string;
+type Purpose = (plan: DeploymentPlan) => string | Promise<string>;
 
 /** Returns the command for a rollback. */
 function undoCommand(project: string, { revision, dataAt }: Undo): string {
@@ -14,8 +20,8 @@ function undoCommand(project: string, { revision, dataAt }: Undo): string {
 }
 
 /** Names the data that a rollback would leave as it is. A default checkpoint may lack even the database. */
-function exceptionsText({ restoresData }: DeploymentPlan): string {
-  const names = restoresData?.omitted.map(({ name }) => name) ?? [];
+async function exceptionsText(api: Client, { restoresData }: DeploymentPlan): Promise<string> {
+  const names = (await withShownNames(api, restoresData?.omitted)).map(({ name }) => name);
   return names.length === 0 ? "" : ` (except ${printable(names.join(", "))})`;
 }
 
@@ -34,7 +40,9 @@ async function offer(
   } as const;
   try {
     const plan = await api.deployments.plan(project, request);
-    return plan.consequences?.length ? [] : [`${purpose(plan)}: ${undoCommand(project, undo)}`];
+    return plan.consequences?.length
+      ? []
+      : [`${await purpose(plan)}: ${undoCommand(project, undo)}`];
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     return [];
@@ -77,7 +85,8 @@ export async function checkpointUndoText(
 ): Promise<string> {
   const { action, phase, updates } = deployment;
   if (!undoWithData(deployment) || action !== "up" || phase !== "done" || updates) return "";
-  const purpose: Purpose = (plan) => `To undo this up, with its data${exceptionsText(plan)}`;
+  const purpose: Purpose = async (plan) =>
+    `To undo this up, with its data${await exceptionsText(context.api, plan)}`;
   const lines = await undoLines(context, deployment, purpose);
   return lines.map((line) => `${line}\n`).join("");
 }
@@ -94,7 +103,7 @@ export async function checkpointUndoHint(
   const { revision } = own;
   try {
     const plan = await api.deployments.plan(project, { action: "rollback", data: true, revision });
-    const restored = `the services and the data from before this ${action}${exceptionsText(plan)}`;
+    const restored = `the services and the data from before this ${action}${await exceptionsText(api, plan)}`;
     return `to return to ${restored}, run ${undoCommand(project, own)}`;
   } catch (error) {
     if (!ClientError.is(error)) throw error;

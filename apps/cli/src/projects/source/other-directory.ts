@@ -26,9 +26,9 @@ export async function warnOfOtherDirectory(
   const isOtherDeployed = projects.some((project) => project.name === ownName);
   if (target.source === undefined && !isOtherDeployed) return;
 
-  const action = `the files of project ${ownName} in ${directory} are applied to project ${name}`;
-  const origin = target.source ? `, which was deployed from ${target.source.directory}` : "";
-  context.warn(requested(printable(`warning: ${action}${origin}`)));
+  const origin = target.source?.directory ?? "another directory";
+  const text = `project ${name} was deployed from ${origin}, but this command uses the files in ${directory}`;
+  context.warn(requested(printable(`warning: ${text}`)));
 }
 
 /** Loads the command's files without the name that the command gives them, if they load. */

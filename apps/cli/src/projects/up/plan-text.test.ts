@@ -5,7 +5,7 @@ const instances = ["shop-a@1.service"];
 const NOTHING = { service: "a", changed: [], instances, add: [], start: [], remove: [] };
 
 it.each([
-  [{ action: "create" }, "1 replica"],
+  [{ action: "create", instances: [...instances, "shop-a@2.service"] }, "2 replicas"],
   [{ action: "create", isJob: true }, "job, runs once"],
   [{ action: "create", isJob: true, timer: "shop-a.timer" }, "job, runs on its schedule"],
   [{ action: "create", instances: ["shop-a.service"] }, "on every machine"],

@@ -92,7 +92,8 @@ function serviceRow(plan: ServicePlan, isScheduled: boolean, mayChange: boolean)
   if (action === "create") {
     if (timer || isScheduled) return [action, service, "job, runs on its schedule"];
     if (instances.some((name) => !name.includes("@"))) return [action, service, "on every machine"];
-    return [action, service, isJob ? "job, runs once" : replicas];
+    if (isJob) return [action, service, "job, runs once"];
+    return [action, service, count === 1 ? "" : replicas];
   }
   const surplus = remove.filter((name) => !name.includes("@.") && !isTimer(name)).length;
   const started = isJob ? "the job runs again" : `${start.length} not running`;

@@ -700,7 +700,7 @@ describe("a failed automatic update", () => {
 
   it.each([
     ["a one-off container", "Description=One-off of Compose service web of project shop"],
-    ["a unit outside the project", "Description=Import"],
+    ["a container outside the project", "Description=Import"],
   ])("only alerts if %s has written, and was removed before the failure", async (_, line) => {
     const world = await startWatching([app("web", "hourly", { lines: DATA })]);
     const content = `[Unit]\n${line}\n[Container]\nImage=localhost/base\nEnvironment=V=1 ACT=serve\n${DATA}\n`;

@@ -49,7 +49,7 @@ export function warnOfIdleSelection(
     warn?.(
       harmless(
         "warning: AutoUpdate=registry has no effect yet: automatic updates are off\n" +
-          "  hint: flotilla image auto-update daily turns them on for the cluster",
+          "  hint: flotilla image auto-update daily turns them on for all projects",
       ),
     );
   }

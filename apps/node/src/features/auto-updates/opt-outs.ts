@@ -18,7 +18,7 @@ export function hiddenOptOutOf(
   const names = unknown.map(({ service }) => service).join(", ");
   return (
     `an earlier release deployed ${names}, and did not record auto-update: false; ` +
-    "the cluster's setting applies after one flotilla compose up in the project's directory"
+    "the general setting applies after one flotilla compose up in the project's directory"
   );
 }
 

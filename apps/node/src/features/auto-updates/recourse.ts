@@ -56,7 +56,7 @@ export function recourseOf(
   const uncovered = omitted.find((place) => writers.some((unit) => writes(unit, [place])));
   if (uncovered) return none(`it may have changed ${uncovered.name}, which no checkpoint holds`);
   if (shared[0])
-    return none(`units outside the project could write to ${shared[0].name} meanwhile`);
+    return none(`containers outside the project could write to ${shared[0].name} meanwhile`);
   if (writers.some(hasKeys)) return none("it may have changed the project's keys in the store");
   const timers = units.filter(({ role, desired }) => role === "timer" && desired === "launched");
   const isScheduled = ({ name, service }: ProjectUnit): boolean =>

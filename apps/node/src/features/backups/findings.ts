@@ -38,25 +38,24 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     add(
       "warning",
       "trial-restore",
-      `it is a trial restore: ${PAUSED_IN_TRIAL} are held back`,
+      `this is a trial restore: ${PAUSED_IN_TRIAL} are held back`,
       RESUME_HINT,
     );
     return findings;
   }
   if (settings === undefined) {
-    const hint =
-      "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }, or with VolumePolicy=VOLUME backup=none in its unit";
+    const hint = "run flotilla backup configure REPOSITORY --password-file FILE";
     // Nearly every project has a configuration file in place, of which its user has another copy.
     const hasData = items
       .filter((item) => !isUploadCopy(item) && !item.isOutdated)
       .some(
         (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),
       );
-    if (hasData) add("warning", "no-backups", "it has data, but no backups", hint);
+    if (hasData) add("warning", "no-backups", "your data has no backups", hint);
     return findings;
   }
   if (mayBeCopy(view)) {
-    const what = `it was restored, so ${PAUSED_AFTER_RESTORE} are paused`;
+    const what = `${PAUSED_AFTER_RESTORE} are paused after the restore`;
     add("warning", "backups-paused", what, RESUME_HINT);
   }
   const resultOf = (key: string): Result | undefined => view.records.backupResult.get(key)?.value;

@@ -49,7 +49,7 @@ import { withUploadCopies } from "./upload-copies.js";
 /** The key of the cluster's own state among the items. */
 export const CLUSTER = "cluster";
 
-const EXCLUDED = "its unit excludes it";
+const EXCLUDED = "its settings exclude it";
 
 /** An entry of the data map as backups treat it, with the entries that have merged into it. */
 export interface Item

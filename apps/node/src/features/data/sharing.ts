@@ -23,7 +23,8 @@ export function refuseSecondOwner(
   const owner = writers.find((writer) => isOwnDirectory(known, writer));
   if (owner === undefined) return;
   const message = `cannot run project ${project} on ${path}: project ${owner.project} keeps its data there`;
-  throw new NodeError("project-conflict", message, { hint: secondOwnerHint(owner.project ?? "") });
+  const hint = `if it is the same application, add -p ${owner.project}`;
+  throw new NodeError("project-conflict", message, { hint });
 }
 
 /**
@@ -77,7 +78,7 @@ function sharedDirectories(known: Known, map: DataMap): KnownFinding[] {
     const other = owners.find(({ project }) => project !== own?.project);
     if (own === undefined || other === undefined) return [];
     const what = `projects ${own.project} and ${other.project} both keep their data in ${own.path}`;
-    const hint = secondOwnerHint(other.project ?? "");
+    const hint = `if they are the same application, run flotilla compose -p ${other.project} down`;
     return [{ severity: "warning", code: "data-shared", where: name, what, hint }];
   });
 }
@@ -129,8 +130,4 @@ export function isOwnDirectory(
   const folder = known.view.records.localPaths.get(`${project}/${link.machine}`)?.value.directory;
   if (folder !== undefined && isWithin(link.path, folder)) return true;
   return source.endsWith(`.${posix.basename(link.path)}`);
-}
-
-function secondOwnerHint(other: string): string {
-  return `if it is the same application, add -p ${other}; flotilla compose -p ${other} down frees the path, but another project does not get its volumes; to share the path, set it to host in x-flotilla.binds, or with Bind= in a folder's [X-Folder]`;
 }

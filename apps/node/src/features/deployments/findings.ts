@@ -15,7 +15,7 @@ export function deploymentFindings({ view, deployments }: Source): KnownFinding[
       where: `project ${project}`,
       key: service,
       what: `the update of ${service} ${phase === "failed" ? "has stopped" : "was rolled back"}: ${reason}`,
-      hint: `flotilla compose -p ${project} logs ${service} shows more; fix it and run up again`,
+      hint: `flotilla compose -p ${project} logs ${service} shows more`,
     })),
   );
 }

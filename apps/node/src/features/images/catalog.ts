@@ -49,7 +49,7 @@ export class Catalog {
       });
     }
     if (matches[0] !== undefined) return { digest: matches[0] };
-    throw new NodeError("not-found", `the cluster has no image ${name}`, {
+    throw new NodeError("not-found", `Flotilla has no image ${name}`, {
       hint: "flotilla image ls lists its images",
     });
   }

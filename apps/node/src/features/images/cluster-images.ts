@@ -256,7 +256,7 @@ export class ClusterImages {
       }
     }
     if (catalog.replicas(digest).missing > 0) {
-      const text = `image ${displayName(digest)} has no second copy yet; the cluster keeps trying to make one`;
+      const text = `image ${displayName(digest)} has no second copy yet; Flotilla keeps trying to make one`;
       await onProgress?.({ type: "warning", text });
     }
     return { ...(own ?? catalog).info(digest), tags: image.tags };

@@ -175,7 +175,7 @@ export class Containers {
       parsed.digest ??
       view.records.imageTag.get(reference)?.value.digest;
     if (digest === undefined) {
-      const message = `the cluster has no image ${displayName(reference)}: pull it, or submit the unit again`;
+      const message = `Flotilla has no image ${displayName(reference)}: pull it, or submit the unit again`;
       throw new JobError("not-found", message);
     }
     await this.#options.verifier.check({ reference, digest });

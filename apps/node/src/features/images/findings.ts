@@ -63,7 +63,7 @@ function oneCopy(
       code: "image-one-copy",
       where,
       what: `only one machine has this image, because ${first.name} cannot copy it: ${first.error}`,
-      hint: `fix that on ${first.name}; the cluster keeps trying`,
+      hint: `fix that on ${first.name}; Flotilla keeps trying`,
       causedBy: failed.map(({ name }) => ({ codes: ["disk-full"], where: name })),
     },
   ];

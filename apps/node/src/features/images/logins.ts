@@ -55,7 +55,7 @@ export class Logins {
     const ca = await store.delete(keys.of("registryCa", registry));
     if (ca.deleted > 0) return view.reaches(ca.revision);
     if (login.deleted > 0) return;
-    throw new NodeError("not-found", `the cluster has no login for ${registry}`);
+    throw new NodeError("not-found", `Flotilla has no login for ${registry}`);
   }
 
   /** Returns the caller's and the cluster's login for a reference's registry. */

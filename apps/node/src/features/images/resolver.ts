@@ -86,7 +86,7 @@ function hintFor({ code, hint }: JobError, registry: string): string {
   if (code !== "unauthorized") {
     return hint ?? "build, load or pull the image first; flotilla image ls lists them";
   }
-  return `check the name, and run flotilla image login ${registry}; with Pull=missing, an image that the cluster has needs no login`;
+  return `check the name, and run flotilla image login ${registry}; with Pull=missing, an image that is present needs no login`;
 }
 
 /** Resolves the Image= of a unit to a digest, once per submission or deployment. */
@@ -157,7 +157,7 @@ export class ImageResolver {
       const spentMs = performance.now() - began;
       const signature = await this.#admit(unit, reference, digest, { ...search, spentMs });
       if (failure !== undefined) {
-        const copy = `the cluster's ${displayName(reference)} (${displayName(digest)})`;
+        const copy = `the present ${displayName(reference)} (${displayName(digest)})`;
         const warning = `using ${copy}, which may be out of date: ${failure.message}`;
         this.#options.log?.warn({ unit }, warning);
         request.warn?.(harmless(`warning: ${warning}`));
@@ -217,7 +217,7 @@ export class ImageResolver {
         return this.#ask(name, digest === undefined);
       }
       const policy = pull === "never" ? ", and Pull=never is set" : "";
-      throw new JobError("not-found", `the cluster does not have it${policy}`);
+      throw new JobError("not-found", `Flotilla does not have it${policy}`);
     }
     const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
     let failure: JobError | undefined;

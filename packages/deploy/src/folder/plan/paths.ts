@@ -6,7 +6,7 @@ import type { BindPlan, StoredFile } from "@flotilla/compose/convert";
 import { linesOf, type MountLine } from "@flotilla/compose/internal";
 import { isWithin } from "@flotilla/internal";
 import type { DeployContext } from "../../context.js";
-import { bindRow } from "../../data/bind-rows.js";
+import { bindRows } from "../../data/bind-rows.js";
 import { scan } from "../../data/job-inputs.js";
 import { openPathData } from "../../data/path-data.js";
 import type { PlannedBind } from "../../data/planned-bind.js";
@@ -91,7 +91,7 @@ export async function planPaths(context: DeployContext, inputs: PathInputs): Pro
     files.some(({ origin, kind, name }) => origin === shown && !stored.has(kind, name));
   return {
     files,
-    rows: binds.map((bind) => bindRow(bind, isChanged(bind), FOLDER_TERMS)),
+    rows: bindRows(binds, isChanged, FOLDER_TERMS),
     binds,
     consequences,
     async createVolumes() {

@@ -1,5 +1,5 @@
 import type { DeployContext } from "../../context.js";
-import { bindRow } from "../../data/bind-rows.js";
+import { bindRows } from "../../data/bind-rows.js";
 import { PROJECT_TERMS } from "../../data/terms.js";
 import { deployedServices } from "../../project/deployed-services.js";
 import { deploymentsOf } from "../../project/pods.js";
@@ -20,8 +20,9 @@ export async function detailsOf(
 ): Promise<PlanDetails> {
   const { services, data, machines, images } = read;
   const rows = [
-    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown), PROJECT_TERMS)),
-    ...data.hostPathRows(services),
+    ...bindRows(plan.binds, ({ shown }) => plan.uploads.includes(shown), PROJECT_TERMS),
+    // With one machine, an absolute path means what it does under Docker.
+    ...(machines.length > 1 ? data.hostPathRows(services) : []),
     ...platformRows(services, images, machines),
     ...(await socketRows(context, services, plan.copy !== undefined)),
     ...hiddenVariableRows(await findHiddenVariables(context.api, read)),

@@ -33,10 +33,14 @@ describe("the hint", () => {
   afterEach(() => void vi.useRealTimers());
 
   /** Returns the hints of an `up` whose database has each of these statuses for six seconds. */
-  function hintsFor(statuses, { options = {}, condition = "started" } = {}) {
+  function hintsFor(statuses, { options = {}, condition = "started", terminal = true } = {}) {
     const lines = [];
     const needed = condition === "started" ? [] : ["db"];
-    using hint = new WaitHint({ note: (line) => lines.push(line) }, needed, options);
+    using hint = new WaitHint(
+      { note: (line) => lines.push(line), output: { terminal } },
+      needed,
+      options,
+    );
     for (const status of statuses) {
       hint.observe({ phase: "running", containers: [{ service: "db", status }] });
       vi.advanceTimersByTime(6_000);
@@ -45,10 +49,14 @@ describe("the hint", () => {
   }
   const LONG = ["starting", "starting"];
 
-  it("names the option and the setting once in a long wait", () => {
+  it("names the option once in a long wait", () => {
     expect(hintsFor([...LONG, "restarting", ...LONG])).toEqual([
-      expect.stringMatching(/--no-wait.*FLOTILLA_WAIT=false/),
+      expect.stringMatching(/--no-wait/),
     ]);
+  });
+
+  it("is left out in a script", () => {
+    expect(hintsFor(LONG, { terminal: false })).toEqual([]);
   });
 
   it("is left out if the wait is short, asked for, or needed by another service", () => {

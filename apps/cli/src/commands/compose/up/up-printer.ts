@@ -1,6 +1,6 @@
 import { requested } from "@flotilla/client/internal";
 import type { DeployEvent, DeployResult, ProjectPlan } from "@flotilla/deploy";
-import { pauseWarning } from "../../../projects/checkpoints.js";
+import { pauseWarning, withShownCheckpoint } from "../../../projects/checkpoints.js";
 import { printConsequences } from "../../../projects/deployment/plan.js";
 import { warnOfOmittedEdits } from "../../../projects/edits/warnings.js";
 import type { Invocation } from "../../../projects/invocation.js";
@@ -38,10 +38,11 @@ export class UpPrinter implements Disposable {
   async #printPlan(planned: Planned): Promise<void> {
     const { context } = this.#invocation;
     const { plan, details } = planned;
-    this.#printed = planned;
+    const shown = await withShownCheckpoint(context.api, plan);
+    this.#printed = { ...planned, plan: shown };
     this.#hint = new WaitHint(context, details.needed ?? [], this.#options);
 
-    await context.output.say(planText(plan, details.rows, details.scheduled));
+    await context.output.say(planText(shown, details.rows, details.scheduled));
     const pause = pauseWarning(plan);
     if (pause) context.warn(requested(pause));
     if (this.#options.dryRun) {
@@ -57,7 +58,8 @@ export class UpPrinter implements Disposable {
     if (this.#printed === undefined) return;
     const { context } = this.#invocation;
     const { plan, details } = this.#printed;
-    await context.output.say(revisedText(plan, revised, details.scheduled));
+    const shown = await withShownCheckpoint(context.api, revised);
+    await context.output.say(revisedText(plan, shown, details.scheduled));
     const pause = pauseWarning(revised);
     if (pause && pause !== pauseWarning(plan)) context.warn(requested(pause));
   }

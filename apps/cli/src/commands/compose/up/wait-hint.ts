@@ -14,13 +14,17 @@ export class WaitHint implements Disposable {
   #isWanted: boolean;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor({ note }: Pick<Context, "note">, needed: readonly string[], options: UpOptions) {
+  constructor(
+    { note, output }: Pick<Context, "note" | "output">,
+    needed: readonly string[],
+    options: UpOptions,
+  ) {
     const { wait, start, awaited } = options;
     this.#note = note;
     this.#needed = new Set(needed);
     const awaitsAll = start !== false && !awaited && foregroundOption(options) === undefined;
-    // A user who has asked to wait knows the choice.
-    this.#isWanted = wait === undefined && awaitsAll;
+    // A user who has asked to wait knows the choice, and a script needs the result.
+    this.#isWanted = wait === undefined && awaitsAll && Boolean(output.terminal);
   }
 
   /** Takes the deployment's next state. */
@@ -45,8 +49,6 @@ export class WaitHint implements Disposable {
 
   #print(): void {
     this.#isWanted = false;
-    this.#note(
-      "  hint: with --no-wait, up exits once the containers have started; FLOTILLA_WAIT=false makes that the default",
-    );
+    this.#note("  hint: with --no-wait, up exits once the containers have started");
   }
 }

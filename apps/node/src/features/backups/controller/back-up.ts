@@ -273,7 +273,7 @@ function failureOf(failures: ReadonlyMap<string, Failure>, items: readonly Item[
     return new NodeError("failed", `the backup failed: ${first?.error}`);
   }
   const nameOf = (key: string): string =>
-    items.find((item) => item.key === key)?.name ?? "the cluster's state";
+    items.find((item) => item.key === key)?.name ?? "Flotilla's state";
   const lines = [...failures].map(([key, { error }]) => `${nameOf(key)}: ${error}`);
   const unmounted = [...failures].find(([, { lostMounts }]) => lostMounts);
   const outdated = items.find(({ isOutdated }) => isOutdated);

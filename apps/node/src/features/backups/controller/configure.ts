@@ -240,8 +240,7 @@ async function probe(
     const { message, hint } = toJobError(cause);
     throw new NodeError("failed", `${name}: ${message}`, { ...(hint && { hint }), cause });
   });
-  if (seen === id)
-    return operation.report({ type: "status", text: `${name} can open the repository` });
+  if (seen === id) return;
   throw new NodeError("failed", `${name} has another repository at that location`, {
     hint: "mount the same storage on every machine, or use an sftp: or s3: location",
   });

@@ -125,7 +125,7 @@ async function recordMissing(
   } else await record(key, { missing: true });
   if (isUpload) return;
 
-  const use = users.length === 0 ? "no unit mounts it" : "no running unit uses it";
+  const use = users.length === 0 ? "no container mounts it" : "no running container uses it";
   const cause = `${name} is missing or empty on ${machineName}, and ${use}`;
   const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";
   const advice = type === "volume" ? `; flotilla volume rm ${splitName(name)[0]} forgets it` : "";

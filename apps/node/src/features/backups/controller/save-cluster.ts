@@ -89,6 +89,6 @@ export async function saveCluster(
   };
   const saved = await savePath(restic, directory, { signal, report, label: CLUSTER, tags: own });
   await recordSaved(context, settings, access.mark);
-  await report({ type: "status", text: "saved the cluster's state and key" });
+  await report({ type: "status", text: "saved Flotilla's projects and secrets" });
   return { ...saved, ...(problem !== undefined && { problem }) };
 }

@@ -45,7 +45,7 @@ function runningJob(known: Known, items: readonly Item[]): Obstacle | undefined 
   if (job === undefined) return undefined;
   return {
     what: `${job} to finish`,
-    hint: "stop that unit, or choose a backup method that stops nothing",
+    hint: "choose a backup method that stops nothing",
   };
 }
 
@@ -74,7 +74,7 @@ function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefine
   if (peer === undefined) return undefined;
   return {
     what: `${peer} to start`,
-    hint: "fix or stop that unit, or choose a backup method that stops nothing",
+    hint: "choose a backup method that stops nothing",
   };
 }
 

@@ -171,7 +171,7 @@ export class ItemCopies {
     if (bytes > roomBytes) throw new Error(NO_ROOM);
     this.#promisedBytes += bytes;
 
-    const text = `a program outside the cluster changed ${item.name} while it was copied, so the backup may lack files or folders that it renamed`;
+    const text = `a program outside the containers changed ${item.name} while it was copied, so the backup may lack files or folders that it renamed`;
     let isUploaded = false;
     return copyInSteps({
       copyLast: async () => {

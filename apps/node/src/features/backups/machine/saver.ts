@@ -154,7 +154,7 @@ export class Saver {
 
     // The manager takes the claim for a stop only if `draft` has announced one.
     if (hasWriters && drafts?.stops === false) {
-      const error = new NodeError("failed", "its units changed while it was saved", {
+      const error = new NodeError("failed", "its containers changed while it was saved", {
         hint: "try again",
       });
       for (const item of items) await this.#uploader.fail(item, error);

@@ -122,18 +122,14 @@ export class Uploader {
 
     // The files may have been deleted or replaced while they were read.
     const stillExists = await livePathOf(this.#machine, item).then(Boolean, () => false);
-    await this.#record(
-      item,
-      method,
-      stillExists ? saved : { ...saved, incomplete: "it was moved" },
-    );
+    await this.#record(item, stillExists ? saved : { ...saved, incomplete: "it was moved" });
     return saved;
   }
 
   /** Uploads an item from its `path` in a btrfs snapshot. */
   async uploadSnapshot(item: Item, path: string): Promise<void> {
     const saved = await this.#upload(item, path, this.#tagsOf(item, "snapshot"));
-    await this.#record(item, "snapshot", saved);
+    await this.#record(item, saved);
   }
 
   /** Runs an item's dump command in its container, and uploads the output. */
@@ -147,7 +143,7 @@ export class Uploader {
     const options = { ...this.#job, label: item.name, tags: this.#tagsOf(item, "dump") };
     const upload = saveStream(this.#restic, DUMP_FILE, write, options);
     const saved = await upload.finally(() => ended.abort());
-    await this.#record(item, "dump", saved);
+    await this.#record(item, saved);
   }
 
   /** Makes the task's good provisional snapshots restorable, with one run of restic. If that fails, so do their items. */
@@ -247,7 +243,7 @@ export class Uploader {
     };
   }
 
-  async #record(item: Item, method: Method, saved: Saved): Promise<void> {
+  async #record(item: Item, saved: Saved): Promise<void> {
     const { key, name } = item;
     const isRemote = await isNetworkMount(this.#restic.location);
     const problem = this.#problemOf(item)?.text;
@@ -259,7 +255,7 @@ export class Uploader {
     });
 
     if (saved.incomplete !== undefined) return this.#uploadRejection(saved.snapshot);
-    void this.#job.report({ type: "status", text: `saved ${name} (${method})` });
+    void this.#job.report({ type: "status", text: `saved ${name}` });
   }
 
   /**

@@ -295,7 +295,7 @@ async function install(
   await Promise.all(installs).catch((error: unknown) => {
     const message = `the restore is committed, but not all files are in place: ${toJobError(error).message}`;
     throw new NodeError("failed", message, {
-      hint: "the cluster keeps trying, and starts the containers of that machine afterwards",
+      hint: "Flotilla keeps trying, and starts the containers of that machine afterwards",
     });
   });
   return earlier;

@@ -38,7 +38,7 @@ it("takes much data by default only if it can be copied before the pause", async
 });
 
 it.each([
-  ["gives up a default checkpoint", true, "its units would be paused for more than a minute"],
+  ["gives up a default checkpoint", true, "its containers would be paused for more than a minute"],
   ["completes a requested checkpoint", false, "copied"],
 ])("%s whose copy takes an hour in the pause", async (_, isDefault, expected) => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

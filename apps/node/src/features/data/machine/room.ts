@@ -30,7 +30,7 @@ export class Room {
     const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
     const place = purpose === undefined ? to : `${to} ${purpose}`;
     throw new NoRoom("failed", `it needs ${mib(needed)} at ${place}, but ${mib(free)} are free`, {
-      hint: "free some space, or delete another checkpoint with flotilla compose rm-checkpoint; in a Compose file, x-flotilla: { checkpoint: false } on a volume or mount leaves it out of new checkpoints",
+      hint: "free some space, for example with flotilla compose rm-checkpoint",
     });
   }
 

@@ -43,7 +43,7 @@ describe("a rollback with data", () => {
       "around.service",
     ]);
     await expect(world.deployer.plan("shop", ROLLBACK, TENANT)).rejects.toThrow(
-      "would restart units outside the project",
+      "would restart containers outside the project",
     );
   });
 

@@ -233,7 +233,9 @@ describe("a rollback with data", () => {
       await world.addVolume("blog_site", "m1", { path }, "blog");
       const content = "[Container]\nImage=localhost/base\nVolume=blog_site:/site\n";
       await world.put("unit", "writer.service", { content, hash: "writer" });
-      await expect(world.plan(request)).rejects.toThrow("units outside the project now write to");
+      await expect(world.plan(request)).rejects.toThrow(
+        "containers outside the project now write to",
+      );
     });
   });
 

@@ -97,12 +97,12 @@ it.each([
 });
 
 it.each([
-  [{ action: "up" }, undefined, ", or raise --wait-timeout of up"],
-  [{ action: "up" }, true, ", or raise --deadline of deploy"],
-  [{ action: "up", updates: [] }, undefined, ""],
-  [{ action: "start" }, undefined, ""],
-  [{ action: "restart" }, undefined, ""],
-  [{ action: "rollback" }, true, ""],
+  [{ action: "up" }, undefined, "to wait longer, raise --wait-timeout of up"],
+  [{ action: "up" }, true, "to wait longer, raise --deadline of deploy"],
+  [{ action: "up", updates: [] }, undefined, "see flotilla compose -p shop ps"],
+  [{ action: "start" }, undefined, "see flotilla compose -p shop ps"],
+  [{ action: "restart" }, undefined, "see flotilla compose -p shop ps"],
+  [{ action: "rollback" }, true, "see flotilla compose -p shop ps"],
 ])("advises a longer time limit only for an up: %j", (value, folder, advice) => {
   const { unit, run, look } = waiting("ready");
   unit.folder = folder;
@@ -110,6 +110,6 @@ it.each([
 
   expect(look(paused(0, STARTING), 300_001).failure).toMatchObject({
     code: "timeout",
-    hint: `the cluster keeps trying; see flotilla compose -p shop ps${advice}`,
+    hint: `Flotilla keeps trying; ${advice}`,
   });
 });

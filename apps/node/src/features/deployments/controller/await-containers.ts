@@ -71,10 +71,10 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
 
 /** Only two commands can set the time limit. Others, such as `compose run`, also submit an `up`. */
 function timeoutHint({ folder }: ProjectUnit, { view, origin, project }: StepRun): string {
-  const hint = `the cluster keeps trying; see flotilla compose -p ${project} ps`;
+  const hint = `Flotilla keeps trying; see flotilla compose -p ${project} ps`;
   const deployment = view.records.deployment.get(origin.deployment)?.value;
   if (deployment?.action !== "up" || deployment.updates !== undefined) return hint;
-  return `${hint}, or raise ${folder ? "--deadline of deploy" : "--wait-timeout of up"}`;
+  return `Flotilla keeps trying; to wait longer, raise ${folder ? "--deadline of deploy" : "--wait-timeout of up"}`;
 }
 
 /** Waits until no machine runs the step's units or, for `gone`, reports them at all. */
@@ -159,7 +159,6 @@ function failed(
   const isUnplaced =
     status === "unplaced" ||
     (machine === undefined && unit.desired !== "inactive" && why !== "was stopped");
-  const command = unit.folder ? "deploy" : "up";
   const verb = step.until === "created" ? "create" : "start";
   return {
     type: "fail",
@@ -168,7 +167,7 @@ function failed(
       message: `cannot ${verb} ${service}: ${shown} ${why}${isUnplaced ? `: ${unplaced}` : ""}`,
       hint: isUnplaced
         ? `it starts as soon as a machine can run it; flotilla explain ${name} shows more`
-        : `flotilla compose -p ${project} logs ${service} shows more; fix it and run ${command} again`,
+        : `flotilla compose -p ${project} logs ${service} shows more`,
       ...(machine !== undefined && !isUnplaced && { unit: name, machine }),
     },
   };

@@ -63,7 +63,7 @@ export function awaitRollout(
       message: isKept ? cause : `${cause}; ${outcome}`,
       // The log of a container that keeps running says nothing about the refusal.
       ...(!failure?.untouched && {
-        hint: isKept ? `${logs}; ${wayBack}` : logs,
+        hint: isKept ? wayBack : logs,
         ...placeOf(failure),
       }),
       replaced: phase !== "failed",

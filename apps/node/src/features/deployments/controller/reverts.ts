@@ -45,7 +45,7 @@ export function withReverts(project: string, program: Program, all: TaskRecord[]
       const failure = {
         ...watched.failure,
         message: `${watched.failure.message}; ${outcome}`,
-        hint: isKept ? `${logs}; ${wayBack}` : logs,
+        hint: wayBack ?? logs,
       };
       tasks = tasks.with(gate.task, {
         ...watched,

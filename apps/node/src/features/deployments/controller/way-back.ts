@@ -19,7 +19,7 @@ export async function withPlannedWaysBack(
     [wayBackHint(project), { action: "rollback" }],
     [reopenHint(project), { action: "rollback", revertProtection: true }],
   ];
-  const withoutOffer = `deploy a fix, or choose a revision to roll back to from flotilla compose -p ${project} history`;
+  const withoutOffer = `choose a revision to roll back to from flotilla compose -p ${project} history`;
 
   const checked = [...tasks];
   for (const [offer, request] of offers) {

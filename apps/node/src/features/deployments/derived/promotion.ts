@@ -124,6 +124,6 @@ function digestFor(
 function refuseRemoved(source: string, images: TagDigests, { view }: PromotionOptions): void {
   const removed = Object.values(images).find((digest) => !view.records.image.has(digest));
   if (removed === undefined) return;
-  const cause = `the cluster no longer has ${displayName(removed)}`;
+  const cause = `Flotilla no longer has ${displayName(removed)}`;
   throw refusal(source, cause, `run flotilla compose -p ${source} up again`);
 }

@@ -164,7 +164,7 @@ function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectSta
   );
   const getsOtherVersion =
     incoming !== undefined && changedKeys(wanted, incoming, state).length > 0;
-  if (hasOtherVersion || getsOtherVersion) return ["the version that replicas run"];
+  if (hasOtherVersion || getsOtherVersion) return ["version"];
 
   return wanted.recreate === "always" ? [FORCED] : [];
 }

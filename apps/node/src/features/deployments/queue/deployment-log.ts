@@ -91,7 +91,7 @@ export class DeploymentLog {
     const found = this.find(project, id);
     if (found !== undefined) return found;
     throw new NodeError("not-found", `project ${project} has no deployment ${id}`, {
-      hint: `the cluster keeps the last ${KEPT}`,
+      hint: `only the last ${KEPT} are kept`,
     });
   }
 

@@ -17,7 +17,7 @@ const APP = "shop-app@.service";
 const NEW_IMAGE = digestOf("2");
 const FORCED = { ...DEFAULT_UPDATE, forceRevert: true };
 const BROKEN = { version: 2, act: "fail" };
-const WAY_BACK = /run flotilla compose -p shop rollback to start the previous version/;
+const WAY_BACK = /^to start the previous version .* run flotilla compose -p shop rollback$/;
 
 /** Deploys some services, and then builds another image under their tag. */
 async function rebuilt(...services) {
@@ -54,7 +54,7 @@ describe("a failed update with a new image", () => {
     const world = await rebuilt(service("app", { lines: DATA }));
     await world.remove("image", IMAGE);
     const { failure } = await world.up([service("app", { ...BROKEN, lines: DATA })]);
-    expect(failure.hint).toMatch(/deploy a fix, or choose a revision .* history$/);
+    expect(failure.hint).toMatch(/choose a revision .* history$/);
     await expect(world.plan({ action: "rollback" })).rejects.toThrow("cannot restore");
   });
 

@@ -20,5 +20,5 @@ export function findOpenedRoute(
 /** Says how to continue after a failure that was not rolled back because of a route. */
 export function reopenHint(project: string): string {
   const rollback = `flotilla compose -p ${project} rollback --revert-protection`;
-  return `deploy a fix, or run ${rollback} to serve the previous version as it was`;
+  return `to serve the previous version as it was, run ${rollback}`;
 }

@@ -55,7 +55,7 @@ export function refuseRevert(
 /** Says how to continue after a failure that was not rolled back because of its data. */
 export function wayBackHint(project: string): string {
   const rollback = `flotilla compose -p ${project} rollback`;
-  return `deploy a fix, or run ${rollback} to start the previous version on the data as it is now`;
+  return `to start the previous version on the data as it is now, run ${rollback}`;
 }
 
 /** Returns the files that steps give to units. */

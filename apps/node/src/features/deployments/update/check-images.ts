@@ -158,10 +158,10 @@ function describeFailure(
   const { tag: _tag, ...name } = parseReference(users.reference);
   const { registry } = name;
   if (code !== "unauthorized") {
-    return { reason: message, hint: hint ?? `check that the managers can reach ${registry}` };
+    return { reason: message, hint: hint ?? `check that ${registry} can be reached` };
   }
 
-  const login = `flotilla image login ${registry} gives the cluster a login`;
+  const login = `flotilla image login ${registry} stores a login`;
   if (registryCaller(project, users, caller).project === undefined) {
     return { reason: message, hint: login };
   }

@@ -57,7 +57,7 @@ export function imagePeerRoutes(router: Router, options: PeerOptions): void {
           const digest = digestOf(call);
           // A worker cannot use the cluster's logins for anything but the cluster's own images.
           if (!view.records.image.has(digest) && !imageUsers(view).has(digest)) {
-            throw new NodeError("not-found", `the cluster has no image ${displayName(digest)}`);
+            throw new NodeError("not-found", `Flotilla has no image ${displayName(digest)}`);
           }
           await access.check(call.caller.machineId, digest);
           return handlers.hold({ digest }, job);

@@ -131,7 +131,7 @@ export class Builds {
     let image = known[confined ? (confined.images[name] ?? "") : name];
     let credentials = all;
     if (image === undefined && !mayBeInRegistry(reference)) {
-      throw new ImageError("not-found", `the cluster has no image ${reference}`, {
+      throw new ImageError("not-found", `Flotilla has no image ${reference}`, {
         hint: "flotilla image ls lists its images",
       });
     }

@@ -33,8 +33,7 @@ export async function checkBaseImage(
   const stored = signatures.flatMap(([image, signature]) => (image === digest ? signature : []));
   let { reason } = await judge(digest, stored, keys);
   if (reason === undefined) return;
-  if (keys.length === 0)
-    reason = "the cluster requires signatures, and trusts no key for this name";
+  if (keys.length === 0) reason = "signatures are required, and no key is trusted for this name";
   else if (mayBeInRegistry(reference)) {
     const found = await lookUp();
     ({ reason } = await judge(digest, [...stored, ...found.signatures], keys));

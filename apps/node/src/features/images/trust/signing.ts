@@ -138,7 +138,7 @@ export class Signing {
 }
 
 function missing(reference: string): NodeError {
-  return new NodeError("not-found", `the cluster has no image ${displayName(reference)}`, {
+  return new NodeError("not-found", `Flotilla has no image ${displayName(reference)}`, {
     hint: "flotilla image ls lists its images",
   });
 }

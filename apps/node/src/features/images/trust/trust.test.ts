@@ -140,7 +140,7 @@ it("verifies a stored signature again, and refuses images if the policy is unrea
   await expect(verifier.check(IMAGE)).rejects.toThrow("is not trusted");
   await put("trustSettings", "cluster", { format: 99 });
   await expect(verifier.check({ ...IMAGE, reference: "localhost/a:1" })).rejects.toThrow(
-    "the cluster requires signatures",
+    "signatures are required",
   );
 });
 

@@ -143,8 +143,7 @@ export class Verifier {
   async #problem({ reference, digest }: NamedDigest, policy: TrustInfo) {
     if (!needsSignature(policy, reference)) return undefined;
     const keys = keysFor(policy, reference);
-    if (keys.length === 0)
-      return "the cluster requires signatures, and trusts no key for this name";
+    if (keys.length === 0) return "signatures are required, and no key is trusted for this name";
     return (await judge(digest, this.#options.signatures.of(digest), keys)).reason;
   }
 
@@ -164,7 +163,7 @@ export class Verifier {
     for (const signature of valid) await signatures.add(image.digest, signature);
     const [failure] = found.failures;
     if (reason === undefined || failure === undefined) return reason;
-    const known = candidates.length === 0 ? "the cluster has no signature for it" : reason;
+    const known = candidates.length === 0 ? "Flotilla has no signature for it" : reason;
     return `${known}, and reading the registry's signatures failed: ${failure}`;
   }
 }

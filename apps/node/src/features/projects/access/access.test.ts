@@ -23,7 +23,7 @@ const OWNERS = {
   "secret/shop_key": "shop",
 };
 const NAMES = "shop-web@1.service, shop-a-web@1.service, bank-web.service and cron.timer";
-const OTHER = "a unit outside the project";
+const OTHER = "a container outside the project";
 const CONCEALED = `shop-web@1.service, ${OTHER}, ${OTHER} and ${OTHER}`;
 
 /** Serves the routes to a caller that is limited to the project shop. */

@@ -86,7 +86,7 @@ export class Scope {
     return text.replace(UNIT_NAME, (name) =>
       this.hasUnit(name) || this.isFree("unit", name) || known?.has(name)
         ? name
-        : "a unit outside the project",
+        : "a container outside the project",
     );
   }
 }

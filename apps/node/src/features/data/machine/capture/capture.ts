@@ -239,7 +239,7 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
 
     const minutes = pauseMsMax / 60_000;
     const limit = minutes === 1 ? "a minute" : `${minutes} minutes`;
-    const message = `its units would be paused for more than ${limit}`;
+    const message = `its containers would be paused for more than ${limit}`;
     const hint = "give the volume snapshots, or a dump command";
     const timer = setTimeout(() => {
       for (const { abort } of pending) abort.abort(new NodeError("failed", message, { hint }));

@@ -104,7 +104,7 @@ export class Flusher {
     const failure = await this.#run(unit, save, COMMAND_MS, signal);
     if (failure === undefined) return true;
     throw new NodeError("failed", `the command that saves the keys of ${unit} ${failure}`, {
-      hint: "its logs show why; x-flotilla: { backup: stop } on its volume, or VolumePolicy=VOLUME backup=stop in its unit, stops it instead",
+      hint: "its logs show why; to stop it instead, give its volume the backup method stop",
     });
   }
 

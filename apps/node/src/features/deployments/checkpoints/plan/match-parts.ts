@@ -63,7 +63,7 @@ export function matchParts(
       (mount) => mount.writable && mount.relation === "at",
     );
     if (wasRemoved && path !== undefined && isTaken) {
-      const reason = `units outside the project now write to ${name}`;
+      const reason = `containers outside the project now write to ${name}`;
       throw refusal({ reason, hint: "remove them first" });
     }
     const obstacle = findObstacle(project, source, volume, options);

@@ -89,7 +89,7 @@ export class OtherWriters {
   }
 
   #nameOf({ project, unit }: Use): string {
-    if (!this.#seesAll) return "a unit outside the project";
+    if (!this.#seesAll) return "a container outside the project";
     return project === undefined ? `${unit}` : `project ${project}`;
   }
 }

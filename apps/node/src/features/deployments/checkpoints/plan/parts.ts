@@ -67,7 +67,7 @@ export function describeParts(
     const own = launched.filter(({ model }) => model && map.writes(model, [part]));
     const others = (units.length === 0 ? [] : map.overlapping(part))
       .filter(({ unit, writable }) => writable && !units.some(({ name }) => name === unit))
-      .map(({ unit }) => (options.seesAll ? unit : "a unit outside the project"));
+      .map(({ unit }) => (options.seesAll ? unit : "a container outside the project"));
     return {
       name,
       machineName: nameOfMachine(options.view, machine),

@@ -206,7 +206,7 @@ function othersWarnings(
     );
   throw new NodeError(
     "not-allowed",
-    `cannot ${verb}: that would restart units outside the project`,
+    `cannot ${verb}: that would restart containers outside the project`,
     {
       hint: "nothing was changed; an admin can run the same command",
     },

@@ -331,7 +331,7 @@ function withInner(
       const data = { name: below(part.name, subpath), machine: part.machine };
       const path = below(map.placeOf(part).path, subpath);
       const cause = innerPaths.find((candidate) => map.placeOf(candidate).path === path);
-      const reason = cause?.reason ?? "it is the data of a unit outside the project";
+      const reason = cause?.reason ?? "it is the data of a container outside the project";
       return known.has(path) ? [] : [{ ...data, reason }];
     }),
   );
