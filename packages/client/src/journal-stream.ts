@@ -47,8 +47,14 @@ export async function* readJournal(
     if (begun === undefined || canRepeat) return query;
     const times = [...last.values()].map(({ timestamp }) => timestamp);
     const since = Math.max(query.since ?? 0, readUntil(times, begun));
-    const { machine, hash } = query;
-    return { follow, since, ...(machine && { machine }), ...(hash && { hash }) };
+    const { machine, hash, removed } = query;
+    return {
+      follow,
+      since,
+      ...(machine && { machine }),
+      ...(hash && { hash }),
+      ...(removed && { removed }),
+    };
   }
 
   async function* open(): AsyncGenerator<JournalLine[] | undefined> {

@@ -265,6 +265,10 @@ export class UnitSupervisor implements LocalSupervisor {
     return this.#journal.readBatches(name, options, (ms) => this.#options.runtime.pace?.(ms));
   }
 
+  unloadedJournals(): Promise<string[]> {
+    return this.#journal.closedUnits();
+  }
+
   onChange(listener: (status: UnitStatus) => void): () => void {
     return this.#listeners.add(listener);
   }

@@ -265,6 +265,8 @@ export interface Supervisor extends AsyncDisposable {
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry>;
   /** Yields the same entries in batches, which is cheaper for long journals. Absent over systemd. */
   journalBatches?(name: string, options?: JournalOptions): AsyncIterable<readonly JournalEntry[]>;
+  /** Lists the units that are not loaded, and whose journals are still kept. Absent over systemd. */
+  unloadedJournals?(): Promise<string[]>;
   /** Calls the listener on every state change, in order. Returns a function that unsubscribes. */
   onChange(listener: (status: UnitStatus) => void): () => void;
   /** Stops all units in reverse order and releases the runtime. */

@@ -10,12 +10,15 @@ const UNIT = "media-player@1.service";
 
 /** Each machine's journal. `dead` does not answer. */
 let journals: Record<string, { timestamp: number; message: string }[]>;
+/** The journals that removed units have left, by machine and unit. */
+let unloaded: Record<string, typeof journals>;
 /** The unit's machines, and those that it has left. */
 let current: string[];
 let earlier: string[];
 
 beforeEach(() => {
   journals = {};
+  unloaded = {};
   [current, earlier] = [["here"], []];
 });
 
@@ -42,8 +45,10 @@ function startNode(machineId) {
     reader: { machinesOf: () => current },
     peers: { open: openPeer },
     supervisor: {
-      async *journalBatches(_, { sinceMs = 0 }) {
-        const entries = journals[machineId].filter(({ timestamp }) => timestamp >= sinceMs);
+      unloadedJournals: async () => Object.keys(unloaded[machineId] ?? {}),
+      async *journalBatches(unit, { sinceMs = 0 }) {
+        const all = unloaded[machineId]?.[unit] ?? journals[machineId];
+        const entries = all.filter(({ timestamp }) => timestamp >= sinceMs);
         for (let i = 0; i < entries.length; i += 100) yield entries.slice(i, i + 100);
       },
     },
@@ -98,6 +103,26 @@ it("returns the newest matches of all machines, and names one that is not search
   ]);
 });
 
+it("searches and reads the journals that a template's removed instances have left", async () => {
+  const at = (timestamp) => [{ timestamp, message: `error ${timestamp}` }];
+  journals.here = at(9);
+  unloaded = {
+    here: { "media-player@2.service": at(3), "media-player@3.service": at(1) },
+    there: { "media-player@4.service": at(2), "media-player-db@1.service": at(4) },
+  };
+  const template = "media-player@.service";
+  expect(await search({ text: "error", removed: true }, template)).toEqual([
+    "here: error 1",
+    "there: error 2",
+    "here: error 3",
+    "dead: The log on dead-name was not searched: no answer",
+  ]);
+
+  const client = createClient({ endpoints: [(await startNode("here")).url] });
+  const lines = await Array.fromAsync(client.journal(template, { removed: true }));
+  expect(lines.map(({ message }) => message)).toEqual(["error 1", "error 2", "error 3"]);
+});
+
 it("finds nothing in a unit that has never had a machine", async () => {
   current = [];
   expect(await search({ text: "a" })).toEqual([]);
@@ -108,6 +133,7 @@ it.each([
   [{ text: "a".repeat(1_001) }, UNIT, "bad-request"],
   [{ text: "a", matches: 0 }, UNIT, "bad-request"],
   [{ text: "a", matches: 1_001 }, UNIT, "bad-request"],
+  [{ text: "a", removed: true }, UNIT, "bad-request"],
   [{ text: "a" }, "other.service", "unknown-unit"],
 ])("refuses a bad search (%#)", async (query, unit, code) => {
   await expect(search(query, unit)).rejects.toMatchObject({ code });

@@ -11,6 +11,7 @@ import { beginJournal, gapLine, lineOf, localBatches, sendLines } from "./journa
 import type { MachinesOfUnit } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
+import { machinesWithRemoved, removedLines, wantsRemoved } from "./removed-journals.js";
 import type { Call } from "./router.js";
 import { unitName } from "./unit-routes.js";
 
@@ -24,6 +25,8 @@ export interface JournalSearchOptions extends MachinesOfUnit {
 /** A search of one unit's journal, on any machine. */
 interface UnitSearch extends Search {
   readonly unit: string;
+  /** The unit is a template, and its removed instances are searched. */
+  readonly ofRemoved: boolean;
   readonly sinceMs: number;
   readonly signal: AbortSignal;
 }
@@ -33,13 +36,13 @@ interface UnitSearch extends Search {
  * order of time. A notice follows them for each machine that could not be searched.
  */
 export async function searchJournal(call: Call, options: JournalSearchOptions): Promise<void> {
-  const { view, reader } = options;
+  const { view } = options;
   const { query, response, signal } = call;
   const { name: unit } = unitName(call.parameters);
-  const search = { ...searchOf(query), unit, sinceMs: numberOption(query, "since") ?? 0, signal };
-  if (!view.units.has(unit)) throw unknownUnit(unit);
-  const current = reader.machinesOf(unit);
-  const machines = [...current, ...earlierMachines(view, unit, current)];
+  const ofRemoved = wantsRemoved(call);
+  const sinceMs = numberOption(query, "since") ?? 0;
+  const search = { ...searchOf(query), unit, ofRemoved, sinceMs, signal };
+  const machines = ofRemoved ? machinesWithRemoved(unit, options) : machinesWithUnit(unit, options);
 
   beginJournal(response);
   using _alive = keepAlive(response);
@@ -64,14 +67,23 @@ export async function searchJournal(call: Call, options: JournalSearchOptions): 
   response.end();
 }
 
+function machinesWithUnit(unit: string, { view, reader }: MachinesOfUnit): string[] {
+  if (!view.units.has(unit)) throw unknownUnit(unit);
+  const current = reader.machinesOf(unit);
+  return [...current, ...earlierMachines(view, unit, current)];
+}
+
 /** The supervisor paces the read, so that it takes only a share of the event loop. */
 async function* localMatches(
   machine: string,
   search: UnitSearch,
-  { supervisor }: JournalSearchOptions,
+  options: JournalSearchOptions,
 ): AsyncGenerator<readonly JournalLine[]> {
   const { unit, sinceMs, signal } = search;
-  const batches = localBatches(supervisor, unit, { sinceMs, signal });
+  if (search.ofRemoved) {
+    return yield* lastMatches(removedLines(unit, { sinceMs, signal }, options), search);
+  }
+  const batches = localBatches(options.supervisor, unit, { sinceMs, signal });
   for await (const entries of lastMatches(batches, search)) {
     yield entries.map((entry) => lineOf(machine, entry));
   }
@@ -84,6 +96,7 @@ async function* peerMatches(
 ): AsyncGenerator<readonly JournalLine[]> {
   const { unit, text, matches, sinceMs, signal } = search;
   const query = new URLSearchParams({ text, matches: `${matches}`, since: `${sinceMs}` });
+  if (search.ofRemoved) query.set("removed", "true");
   const path = `/flotilla/v1/local/units/${encodeURIComponent(unit)}/journal?${query}` as const;
   const body = await peers.open(machine, { route: `GET ${path}`, signal });
 

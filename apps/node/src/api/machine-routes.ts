@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { addAbortSignal } from "node:stream";
 import type { JournalLine, RestartResult, UnitStatusReport } from "@flotilla/client";
 import { batchesInOrder, readText } from "@flotilla/client/internal";
-import type { JobResult, Supervisor } from "@flotilla/supervisor";
+import type { JobResult, JournalEntry, Supervisor } from "@flotilla/supervisor";
 import type { Lifetime } from "../agent/status/creation-log.js";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
@@ -29,6 +29,7 @@ import {
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
+import { machinesWithRemoved, removedLines, wantsRemoved } from "./removed-journals.js";
 import type { Call, CallOf, PeerRoute, Router } from "./router.js";
 import { unitName } from "./unit-routes.js";
 
@@ -202,14 +203,17 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
 
   const search = query.has("text") ? searchOf(query) : undefined;
 
-  const all = localBatches(options.supervisor, name, {
+  const range = {
     ...(lines === undefined ? {} : { lines }),
     ...(afterCursor === undefined ? {} : { afterCursor }),
     ...(sinceMs === undefined ? {} : { sinceMs }),
     follow: query.get("follow") === "true",
     reportsRotated: search === undefined,
     signal,
-  });
+  };
+  const all: AsyncIterable<readonly JournalEntry[]> = wantsRemoved(call)
+    ? lastLines(removedLines(name, range, options), lines)
+    : localBatches(options.supervisor, name, range);
   const batches = search ? lastMatches(all, search) : all;
   beginJournal(response);
   using _alive = keepAlive(response);
@@ -235,6 +239,9 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
   refuseClusterTimer(name, "journal", options);
   const only = call.query.get("machine");
   if (only !== null) return journalsOf([only], call, options, pastLines);
+  if (wantsRemoved(call)) {
+    return journalsOf(machinesWithRemoved(name, options), call, options, pastLines);
+  }
   // A cursor is valid on one machine only.
   const earlier = call.query.has("after")
     ? []

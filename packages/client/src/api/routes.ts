@@ -66,6 +66,8 @@ export interface JournalQuery {
   readonly after?: number;
   /** Read only the journal on the machine with this ID, even if the unit has left or is destroyed. */
   readonly machine?: string;
+  /** Read the journals that a template's instances have left on machines. It needs a template's name. */
+  readonly removed?: boolean;
 }
 
 /** A search of a unit's journal. */
@@ -74,6 +76,8 @@ export interface JournalSearchQuery {
   readonly text: string;
   /** The number of matching lines, counted from the newest. Default: 500. At most 1,000. */
   readonly matches?: number;
+  /** Search the journals that a template's instances have left on machines. It needs a template's name. */
+  readonly removed?: boolean;
   /** Skip lines before this time, in milliseconds since the epoch. */
   readonly since?: number;
 }

@@ -101,6 +101,15 @@ export class Journal {
     return oneByOne(this.readBatches(unit, options, pace), options.signal);
   }
 
+  /** Lists the closed units whose journals are still kept. */
+  async closedUnits(): Promise<string[]> {
+    const names = await readdir(this.#directory).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT") return [];
+      throw error;
+    });
+    return names.filter((name) => !this.#writers.has(name));
+  }
+
   async close(unit: string): Promise<void> {
     const writer = this.#writers.get(unit);
     this.#writers.delete(unit);
@@ -154,10 +163,8 @@ export class Journal {
 
   /** Removes the oldest journals of closed units. Failures are retried on the next run. */
   async #removeOldest(): Promise<void> {
-    const names = await readdir(this.#directory);
     const ages: { name: string; age: number }[] = [];
-    for (const name of names) {
-      if (this.#writers.has(name)) continue;
+    for (const name of await this.closedUnits()) {
       const times = await stat(this.#folder(name)).catch(() => undefined);
       if (times) ages.push({ name, age: times.mtimeMs });
     }
