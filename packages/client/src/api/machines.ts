@@ -69,6 +69,8 @@ export interface DownMachine {
   readonly distant?: true;
   /** When the cluster noticed, in milliseconds since the epoch. Absent if that is unknown. */
   readonly since?: number;
+  /** Present if it has joined within the last minute, and has not been up yet. */
+  readonly joining?: true;
 }
 
 /** Why a unit left a machine. `scheduler` covers constraints, preemption and rebalancing. */

@@ -74,6 +74,8 @@ export interface UnitInfo {
   readonly sites?: readonly string[];
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */
   readonly pod?: string;
+  /** Only for a caller that is limited to a project: an unlimited caller has deployed it, so `exec` is refused. */
+  readonly unconfined?: true;
   /** Present for a container of a `run` command. */
   readonly oneOff?: OneOff;
 }

@@ -12,7 +12,12 @@ export function stateFindings(
   models: UnitModels,
 ): KnownFinding[] {
   const data = new MachineData(view, models);
-  const down = downMachines(view).map(({ id, name, since }): KnownFinding => {
+  const down = downMachines(view).map(({ id, name, since, joining }): KnownFinding => {
+    if (joining) {
+      const what = "has just joined, and is not up yet";
+      const hint = "if this lasts, read the log of flotillad there";
+      return { severity: "warning", code: "machine-down", where: name, what, hint };
+    }
     const time = since === undefined ? "" : ` since ${utc(since)}`;
     const isManager = view.records.member.get(id)?.value.role === "manager";
     const isOutside = isManager && !store.members.some((member) => member.name === name);

@@ -15,6 +15,12 @@ const MISSING = "it is missing or empty, so it is skipped";
 /** The present sizes of items in bytes, by their keys. */
 export type ItemSizes = Readonly<Record<string, number>>;
 
+/** A machine that is down does not say whether it can freeze containers, but its last backup does. */
+function knownMethod({ view }: Known, { key, machine, method }: Item): Item["method"] {
+  if (method !== "stop" || view.machines.has(machine)) return method;
+  return view.records.backupResult.get(key)?.value.last?.method === "freeze" ? "freeze" : method;
+}
+
 /** Describes the backups from the cluster's records alone. */
 export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus {
   const { view } = known;
@@ -45,7 +51,8 @@ export function backupStatus(known: Known, sizes: ItemSizes = {}): BackupStatus 
     settings !== undefined &&
     isOnMachine(view, settings, machine, view.records.backupResult.get(key)?.value.last);
   const items = listItems(known).map((item): BackupItemStatus => {
-    const { key, type, name, machine, machineName, method, reason } = item;
+    const { key, type, name, machine, machineName, reason } = item;
+    const method = knownMethod(known, item);
     const { writers, outerWriters = [] } = item;
     return {
       type,

@@ -150,7 +150,7 @@ export class VolumeHook implements PreparationHook {
     const isUnbound =
       volumesOf(model).some((name) => !view.records.volume.has(name)) ||
       (isSticky(model) && !view.records.sticky.has(model.name.name));
-    if (isUnbound) return "the cluster has not recorded a machine for its data yet";
+    if (isUnbound) return "the place of its data is not recorded yet";
     const move = activeMove(view, { units: [], volumes: names });
     if (move !== undefined && !move.warming) return "its data is being moved";
     const own = { units: [model.name.name], volumes: names };

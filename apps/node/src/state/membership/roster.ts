@@ -1,6 +1,9 @@
 import type { DownMachine } from "@flotilla/client";
 import type { ClusterView } from "../view/cluster-view.js";
 
+/** The time that a new member has for its first start, in milliseconds. */
+const JOINING_MS = 60_000;
+
 /** Returns the name of a machine, also if it is down or was removed. Falls back to the start of its ID. */
 export function nameOfMachine({ machines, records }: ClusterView, id: string): string {
   const record = machines.get(id) ?? records.member.get(id) ?? records.roster.get(id);
@@ -23,12 +26,15 @@ export function downMachines(view: ClusterView): DownMachine[] {
     if (known === undefined || member?.removed) continue;
     if (machines.has(id) || view.isUnreadable("machine", id)) continue;
     const since = listed?.downSince;
+    // The roster lists every machine that has been up, but a worker sees only its own entry.
+    const isNew = !view.isPartial && member !== undefined && listed === undefined;
     down.push({
       id,
       name: known.name,
       ip: known.ip,
       ...(member?.distant && { distant: true }),
       ...(since !== undefined && { since }),
+      ...(isNew && Date.now() - member.joinedAt < JOINING_MS && { joining: true }),
     });
   }
   return down.sort((a, b) => a.name.localeCompare(b.name));

@@ -151,3 +151,13 @@ it("writes nothing while the items stay the same", async () => {
   await recordItems(cluster, NOW + HOUR);
   expect(cluster.view.revision).toBe(revision);
 });
+
+it("reports the method of the last backup while its machine is down", async () => {
+  const cluster = await startShop();
+  const last = { at: NOW, method: "freeze" };
+  await cluster.put("backupResult", volumeKey("data"), { attemptedAt: NOW, failures: 0, last });
+  const method = () => backupStatus(cluster).items.find(({ name }) => name === "data").method;
+  expect(method()).toBe("stop");
+  await cluster.remove("machine", "m2");
+  expect(method()).toBe("freeze");
+});

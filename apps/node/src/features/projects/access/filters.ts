@@ -28,6 +28,7 @@ export function unit<T extends UnitInfo>(info: T, scope: Scope): T {
     ...info,
     ...(unplaced !== undefined && { unplaced: scope.conceal(unplaced) }),
     ...(blockedBy !== undefined && { blockedBy: scope.conceal(blockedBy) }),
+    ...(!scope.isConfined(info.name) && { unconfined: true }),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { ProjectResourceKind } from "@flotilla/client";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import type { FeatureContext } from "../../feature.js";
 import { listVolumes } from "../../volumes/index.js";
 import type { Ownership } from "../ownership.js";
@@ -51,6 +52,11 @@ export class Scope {
     const { ownership } = this.#source;
     if (!inNamespace(this.project, kind, name)) return false;
     return ownership.ownerOf(kind, name) === undefined && !ownership.exists(kind, name);
+  }
+
+  /** Tells whether a limited caller has deployed a unit's present file. */
+  isConfined(unit: string): boolean {
+    return isConfined(this.#source.view.units.get(unit)?.value.content ?? "");
   }
 
   /** Anonymous volumes have no owner record. They belong to the project of their unit. */
