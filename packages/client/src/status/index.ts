@@ -8,6 +8,13 @@ export {
 } from "./container-name.js";
 export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
 export type { ContainerVerdict } from "./container-verdict.js";
+export {
+  type DrainUnits,
+  drainUnits,
+  staysFinished,
+  unitsWithMovingData,
+  whyNoOtherFits,
+} from "./drain.js";
 export { failedRun } from "./failed-run.js";
 export { PlainLog } from "./plain-log.js";
 export { failureCauseOf, readinessOf, startObstacleOf } from "./readiness.js";

@@ -1,5 +1,12 @@
 import type { Availability, MachineInfo, Rebalancing, UnitInfo } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
+import {
+  type DrainUnits,
+  drainUnits,
+  staysFinished,
+  unitsWithMovingData,
+  whyNoOtherFits,
+} from "@flotilla/client/internal/status";
 import { type Command, Option } from "commander";
 import { getMachine } from "../../cluster/find-machine.js";
 import { untilArrived } from "../../cluster-units/replaced.js";
@@ -166,7 +173,7 @@ async function drainOne(
   let most = before.length;
   const unhealthy = await poll(context, `${machine.name} to be empty`, options, async (report) => {
     // Read first: if a move fails in between, its units are back on the machine.
-    const copying = await unitsWithMovingData(context, machine.id);
+    const copying = unitsWithMovingData(await api.volumes.list(), machine.id);
     const { present, arriving, jobs } = await unitsOf(context, machine.id);
     const here = [...new Set([...copying, ...present])];
     const gone = before.filter((unit) => !here.includes(unit));
@@ -259,47 +266,12 @@ async function oneByOne(
   for (const machine of machines) await outcomes.add(...(await outcomeOf(machine)));
 }
 
-/** The units that concern the drain of a machine. */
-interface DrainUnits {
-  /** Those that must leave it: all except global and finished ones. */
-  readonly present: string[];
-  /** Those that it has moved, and that are not healthy yet. */
-  readonly arriving: UnitInfo[];
-  /** The running jobs that it lets finish. */
-  readonly jobs: string[];
-}
-
 async function unitsOf({ api }: Context, machine: string): Promise<DrainUnits> {
-  const [units, states] = [await api.units(), await api.states()];
-  // A unit that was rescheduled may still be stopping here.
-  const here = new Set(states.filter((state) => state.machine === machine).map(({ name }) => name));
-  const present = units
-    .filter((unit) => !unit.global && !staysFinished(unit))
-    // A timer is shown on the leader, but belongs to no machine.
-    .filter(({ name }) => !name.endsWith(".timer"))
-    .filter(({ name, target }) => target === machine || here.has(name))
-    .map(({ name }) => name);
-  const arriving = units.filter(({ arrival }) => arrival?.from === machine);
-  const jobs = units.filter(({ delaysDrain }) => delaysDrain).map(({ name }) => name);
-  return { present, arriving, jobs };
-}
-
-/** Tells whether a unit has ended, and would not run on another machine. */
-function staysFinished({ run }: UnitInfo): boolean {
-  if (run?.type === "succeeded") return run.as !== "local";
-  return run?.type === "failed" && run.repeats === "never";
+  return drainUnits(await api.units(), await api.states(), machine);
 }
 
 function whyNotUp({ name, unplaced }: UnitInfo): string {
   return unplaced === undefined ? `${name} is starting on its new machine` : `${name}: ${unplaced}`;
-}
-
-/** A unit stops before the last transfer of its volume. Until that ends, only this machine has all writes. */
-async function unitsWithMovingData({ api }: Context, machine: string): Promise<string[]> {
-  const volumes = await api.volumes.list();
-  return volumes
-    .filter((volume) => volume.machine === machine && volume.state === "moving")
-    .flatMap(({ units }) => units);
 }
 
 async function whereTo(context: Context, unit: string, { name }: MachineInfo): Promise<string> {
@@ -316,10 +288,7 @@ async function whereTo(context: Context, unit: string, { name }: MachineInfo): P
  * indefinitely.
  */
 async function whyHere({ api }: Context, unit: string, machine: string): Promise<string> {
-  const others = (await api.explain(unit)).machines.filter((each) => each.machine !== machine);
-  if (others.some(({ fits }) => fits)) return `${unit} is moving`;
-  const reasons = [...new Set(others.flatMap((each) => each.reasons))];
-  return `${unit} fits no other machine: ${reasons.join("; ") || "there is no other machine"}`;
+  return `${unit} ${whyNoOtherFits(await api.explain(unit), machine) ?? "is moving"}`;
 }
 
 /**
