@@ -86,8 +86,9 @@ function Shell(): VNode {
         {failure.value && (
           <p class="note bad" role="alert">
             <strong>Disconnected; retrying.</strong>{" "}
-            {units.value && "This page shows the last known state. "}
-            Cause: {failure.value.message}
+            {units.value && "This page shows the last known state."}
+            <br />
+            {failure.value.message}
           </p>
         )}
         {units.value ? <Content section={section} name={name} /> : !failure.value && <Loading />}

@@ -10,7 +10,7 @@ import { loadBusybox } from "../images/assemble.js";
 import { canRunImages } from "../images/support.js";
 import { canRunIngress } from "../ingress/pebble.js";
 import { type Machine, Site } from "../membership/machines.js";
-import { defectsOf, openPage, visit } from "./pages.js";
+import { actionsOf, defectsOf, openPage, visit } from "./pages.js";
 
 const IMAGE = "localhost/busybox:1";
 const HOST = "flotilla.test";
@@ -183,6 +183,19 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
       return new Promise((resolve) => socket.addEventListener("message", (e) => resolve(e.data)));
     });
     expect([403, 404]).toContain(JSON.parse(refusal).status);
+
+    const ofAdmin = { content: container("blog").replace("=web", "=db"), desired: "launched" };
+    await manager.api.put("blog-db@1.service", ofAdmin);
+    await manager.pidsOf("blog-db@1.service", 1);
+    await visit(page, "projects/blog");
+    await page.getByText("2/2 running").waitFor();
+    expect(await page.getByRole("link", { name: /^Shell of/ }).count()).toBe(1);
+    await visit(page, "projects/blog/shell");
+    await page.getByText("Your access is limited to this project").waitFor();
+    expect(await actionsOf(page)).not.toContain("Open a shell in blog-db-1");
+    expect(await defectsOf(page, "shell of a limited user")).toEqual([]);
+    await manager.api.destroy("blog-db@1.service");
+
     await page.getByRole("button", { name: "Log out" }).click();
     await waitFor("the login to be revoked", async () =>
       (await manager.api.tokens()).every(({ login }) => login !== "session"),

@@ -197,7 +197,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     const { machine } = await stateOf();
     const { name } = await cluster.byMachine(machine);
     await visit(page, "machines");
-    await act(page, "Cordon", name, { step: "No unit is started" });
+    await act(page, "Cordon", name, { step: "Nothing is started" });
     await act(page, "Drain", name, { step: new RegExp(`Move web@1 from ${name} to`) });
     await waitFor("web@1 to move", async () => ((await stateOf())?.machine ?? machine) !== machine);
     await act(page, "Uncordon", name, { step: /./ });
@@ -429,6 +429,8 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
 
     await cluster.other().kill();
     await page.getByText("No quorum", { exact: true }).waitFor();
+    await page.getByText("1/3 up").waitFor();
+    expect(await defectsOf(page, "no quorum")).toEqual([]);
     await cluster.other().kill();
     await page.getByRole("alert").getByText("Disconnected").waitFor();
     expect(await defectsOf(page, "disconnected")).toEqual([]);

@@ -8,7 +8,7 @@ import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { canRunImages } from "../images/support.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { defectsOf, openPage, visit } from "./pages.js";
+import { act, defectsOf, openPage, visit } from "./pages.js";
 import { publish, REGISTRY, startRegistry } from "./registry.js";
 
 const SLOWLY = { timeoutMs: 240_000, intervalMs: 500 };
@@ -94,10 +94,30 @@ describe.runIf(canRun)("the dashboard while something is broken", { timeout: 600
     await row.getByText("verification failed").waitFor();
   });
 
+  it("says when a drain has finished, and what stays", async () => {
+    const { page } = await open("machines/n2");
+    await act(page, "Drain", "n2", { step: "Nothing is started" });
+    await page.getByText("n2 is drained. You can power it off.").waitFor();
+    expect(await defectsOf(page, "drained")).toEqual([]);
+    await act(page, "Uncordon", "n2", { step: "Nothing is started" });
+
+    await cluster.ok("machine", "drain", "--no-block", "n1");
+    await visit(page, "");
+    const card = page.getByRole("article", { name: "n1", exact: true });
+    await card.getByText("The drain of n1 cannot move everything.").waitFor();
+    await card.getByText(/^notes-app-1 (stays|fits no other machine): /).waitFor();
+    await card.getByText("Without n1, the cluster has no quorum").waitFor();
+    expect(await defectsOf(page, "partly drained")).toEqual([]);
+    await page.setViewportSize({ width: 390, height: 800 });
+    expect(await defectsOf(page, "partly drained on a phone")).toEqual([]);
+    await cluster.ok("machine", "uncordon", "n1");
+  });
+
   it("updates all projects past a machine that is down, and names them after a failure", async () => {
     const image = `${REGISTRY}/site:stable`;
     await publish(cluster, image, 1);
-    await deploy("attic", image, "n2");
+    await cluster.machines[1].exec("sh", "-c", "mount -t tmpfs tmpfs /mnt; mkdir /mnt/attic");
+    await deploy("attic", image, "n2", undefined, { volumes: ["data:/data", "/mnt/attic:/files"] });
     await deploy("beacon", image, "n2", undefined, { volumes: [] });
     const blog = await deploy("blog", image, "n1");
     await deploy("shop", image, "n1", "[ $VERSION = 1 ] && exec sleep 9999", { restart: "no" });
@@ -118,5 +138,12 @@ describe.runIf(canRun)("the dashboard while something is broken", { timeout: 600
     defects.push(...(await defectsOf(page, "update all after a failure")));
     expect(defects).toEqual([]);
     expect([await versionOf(blog), await versionOf(wiki)]).toEqual([2, 1]);
+  });
+
+  it("marks the bind mounts of a machine that is down", async () => {
+    const { page } = await open("backups");
+    const row = page.getByRole("row").filter({ hasText: "/mnt/attic" });
+    await row.getByText("down", { exact: true }).waitFor();
+    expect(await defectsOf(page, "backups with a machine down")).toEqual([]);
   });
 });

@@ -47,7 +47,7 @@ export function projectActions(
   const stop = action(
     "Stop",
     "stop",
-    "Services stop, and keep their machines and their data. Schedules are suspended.",
+    "Services stop, and keep their data. Schedules are suspended.",
   );
   return [
     ...(units.some(({ desired }) => desired !== "launched") ? [start] : []),

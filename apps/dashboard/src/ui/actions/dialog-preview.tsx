@@ -2,7 +2,7 @@
 import type { PlannedUnit, PlanResult } from "@flotilla/client";
 import type { VNode } from "preact";
 import { Diff } from "../components/unit-file.js";
-import { explained, machineName, nameOf } from "../state/cluster.js";
+import { explained, isSingleServer, machineName, nameOf, onMachine } from "../state/cluster.js";
 import { isTemplate } from "../state/model.js";
 import { qualified } from "../state/names.js";
 import type { Change } from "./action.js";
@@ -50,7 +50,7 @@ function Steps({ steps }: { readonly steps: readonly string[] }): VNode {
     <>
       <h3>Plan</h3>
       <ul class="plan" aria-label="Plan">
-        {steps.length === 0 && <li>No unit is started, stopped or moved.</li>}
+        {steps.length === 0 && <li>Nothing is started, stopped or moved.</li>}
         {steps.slice(0, STEPS_MAX).map((step) => (
           <li key={step}>{step}</li>
         ))}
@@ -64,8 +64,9 @@ function Plan({ result }: { readonly result: PlanResult }): VNode {
   const moves = result.moves.flatMap(({ unit, from, to }) => {
     if (to === undefined) {
       const isListed = result.units.some(({ name }) => name === unit);
-      return isListed || !from ? [] : `Stop ${shown(unit)} on ${machineName(from)}`;
+      return isListed || !from ? [] : `Stop ${shown(unit)}${onMachine(machineName(from))}`;
     }
+    if (isSingleServer.value) return [];
     const origin = from === undefined ? "" : ` from ${machineName(from)}`;
     return `${from ? "Move" : "Place"} ${shown(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
   });

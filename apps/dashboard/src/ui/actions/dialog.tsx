@@ -39,9 +39,27 @@ export function ActionButtons({ actions }: { readonly actions: readonly Action[]
   );
 }
 
-/** The one dialog of the page. It outlives the button, which a live update may remove. */
+/** The one dialog of the page. It outlives the button, which a live update may remove, but not the page or the login. */
 export function ActionDialog(): VNode | null {
+  useEffect(() => {
+    addEventListener("hashchange", dismiss);
+    return () => {
+      removeEventListener("hashchange", dismiss);
+      dismiss();
+    };
+  }, []);
   return pending.value ? <Dialog action={pending.value} /> : null;
+}
+
+function dismiss(): void {
+  pending.value = undefined;
+}
+
+/** The first click of a double click may have put another button under the pointer. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail < 2 || !(event.target as Element).closest("button")) return;
+  event.preventDefault();
+  event.stopPropagation();
 }
 
 function Dialog({ action }: { readonly action: Action }): VNode {
@@ -51,9 +69,8 @@ function Dialog({ action }: { readonly action: Action }): VNode {
     <dialog
       ref={dialog}
       aria-labelledby="dialog-title"
-      onClose={() => {
-        pending.value = undefined;
-      }}
+      onClose={dismiss}
+      onClickCapture={ignoreRepeatedClick}
     >
       <Confirmation key={action.verb} action={action} close={() => dialog.current?.close()} />
     </dialog>
@@ -174,7 +191,9 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
           setError(undefined);
         }}
       />
-      <Loaded query={query}>{(prepared) => <Preview {...prepared} />}</Loaded>
+      <Loaded query={query} isModal>
+        {(prepared) => <Preview {...prepared} />}
+      </Loaded>
       {error && <ErrorNote error={error} />}
       {summary}
       <Consequences consent={consent} />

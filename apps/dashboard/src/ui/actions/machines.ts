@@ -4,11 +4,14 @@ import { isSingleServer } from "../state/cluster.js";
 import type { Action } from "./action.js";
 
 const CHANGES: Readonly<Record<Availability, Pick<Action, "verb" | "explanation">>> = {
-  active: { verb: "Uncordon", explanation: "The machine accepts new units again." },
-  cordoned: { verb: "Cordon", explanation: "The machine keeps its units but accepts no new ones." },
+  active: { verb: "Uncordon", explanation: "The machine accepts new containers again." },
+  cordoned: {
+    verb: "Cordon",
+    explanation: "The machine keeps its containers but accepts no new ones.",
+  },
   draining: {
     verb: "Drain",
-    explanation: "The machine accepts no new units, and its units move away one at a time.",
+    explanation: "The machine accepts no new containers, and its own move away one at a time.",
   },
 };
 

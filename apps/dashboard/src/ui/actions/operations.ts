@@ -1,6 +1,6 @@
 import type { BackupStatus } from "@flotilla/client";
 import { call, callForLines, errorOf } from "../api/http.js";
-import { explained, nameOf } from "../state/cluster.js";
+import { explained, nameOf, onMachine } from "../state/cluster.js";
 import { qualified } from "../state/names.js";
 import type { Action } from "./action.js";
 
@@ -25,7 +25,7 @@ export function backupAction({ items }: BackupStatus): Action {
         ...saved.map(({ type, name, machineName }) =>
           type === "cluster"
             ? "Save Flotilla's settings"
-            : `Save ${explained(name)} on ${machineName}`,
+            : `Save ${explained(name)}${onMachine(machineName)}`,
         ),
       ],
       async apply(acceptance) {

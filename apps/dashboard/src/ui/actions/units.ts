@@ -83,7 +83,7 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
   const stop: Action = {
     ...common,
     verb: "Stop",
-    explanation: "It stops, and keeps its machines and its data.",
+    explanation: "It stops, and keeps its data.",
     isDisruptive: true,
     prepare: desire(started, "loaded"),
   };
@@ -185,6 +185,6 @@ async function findContent(name: string): Promise<string | undefined> {
 export async function contentOf(name: string, instances: readonly Unit[]): Promise<string> {
   const [first] = instances;
   const content = (await findContent(name)) ?? (first && (await findContent(first.name)));
-  if (content === undefined) throw new Error(`${name} is no longer in the cluster.`);
+  if (content === undefined) throw new Error(`${nameOf(name).text} no longer exists.`);
   return content;
 }

@@ -1,5 +1,5 @@
 import type { Acceptance, Consequence, ErrorBody, Route, Routes } from "@flotilla/client";
-import { logOut, token } from "./session.js";
+import { isCommandKey, logOut, token } from "./session.js";
 
 /** A failed API call. `status` is 0 if there was no response. */
 export class ApiError extends Error {
@@ -21,6 +21,9 @@ export class ApiError extends Error {
   }
 }
 
+/** A call that has not reached flotillad, or whose response has not come back. It may succeed later. */
+export class NoResponse extends ApiError {}
+
 export type Input<R extends Route> = {
   readonly parameters?: Readonly<Record<string, string>>;
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
@@ -32,6 +35,11 @@ export type Input<R extends Route> = {
 };
 
 const TIMEOUT_MS = 30_000;
+const READ_ONLY_POSTS: readonly Route[] = [
+  "POST /flotilla/v1/plan",
+  "POST /flotilla/v1/deployments/:name/plan",
+  "POST /flotilla/v1/deployments/:name/images",
+];
 
 /** Sends a request and returns the response with its body unread. Rejects with ApiError. */
 export async function open<R extends Route>(route: R, input: Input<R> = {}): Promise<Response> {
@@ -53,14 +61,25 @@ export async function open<R extends Route>(route: R, input: Input<R> = {}): Pro
     cache: "no-store",
     signal: input.signal ?? null,
   }).catch(() => {
-    const hint = method === "GET" ? undefined : "The change may have been made; check first.";
-    throw new ApiError(0, "The cluster does not respond.", hint);
+    const isReadOnly = method === "GET" || READ_ONLY_POSTS.includes(route);
+    const hint = isReadOnly ? undefined : "The change may have been made; check first.";
+    throw new NoResponse(0, whyNoResponse(sent, input.signal), hint);
   });
   if (response.ok) return response;
   const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorBody>;
   const message = error?.message ?? `HTTP ${response.status}`;
   if (response.status === 401 && sent === token.peek()) logOut(message);
+  // `flotilla dashboard` answers in place of a server that it cannot reach.
+  if (error?.code === "unreachable") throw new NoResponse(response.status, message, error.hint);
   throw errorOf(response.status, { ...error, message });
+}
+
+function whyNoResponse(sent: string | undefined, signal: AbortSignal | undefined): string {
+  if (signal?.aborted) return "The server has not responded in time.";
+  if (sent !== undefined && isCommandKey(sent)) {
+    return "The command flotilla dashboard has ended, or its tunnel is closed. Run it again for a new link.";
+  }
+  return navigator.onLine ? "The server does not respond." : "This device is offline.";
 }
 
 /** Converts an error of the API. The hint of a refusal for consequences names an option of the command, and is left out. */

@@ -23,6 +23,11 @@ export const logoutReason: Signal<string | undefined> = signal(undefined);
 /** True while a login is being requested or recalled. */
 export const isLoggingIn: Signal<boolean> = signal(false);
 
+/** Tells whether a token is the key of `flotilla dashboard`, which ends with that command. */
+export function isCommandKey(value: string): boolean {
+  return !value.startsWith(API_TOKEN_PREFIX);
+}
+
 function remember(value: string, { isLogin }: { readonly isLogin: boolean }): void {
   localStorage.setItem(STORAGE_KEY, value);
   if (isLogin) localStorage.setItem(IS_LOGIN_KEY, "yes");
@@ -59,8 +64,7 @@ async function logInByLink(code: string): Promise<void> {
 
 /** Exchanges a typed API token for a login, so that the browser never stores the token itself. */
 export async function logInByToken(value: string): Promise<void> {
-  // The key of `flotilla dashboard` ends with that command.
-  if (!value.startsWith(API_TOKEN_PREFIX)) return remember(value, { isLogin: false });
+  if (isCommandKey(value)) return remember(value, { isLogin: false });
 
   const exchange = async (): Promise<void> => {
     const link: LoginLink = await (await send("POST", "login-links", value)).json();
@@ -109,7 +113,7 @@ async function send(method: string, path: string, secret?: string): Promise<Resp
     headers: secret === undefined ? {} : { authorization: `Bearer ${secret}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
-    throw new Error("the cluster does not respond");
+    throw new Error("the server does not respond");
   });
   if (response.ok) return response;
   const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorBody>;

@@ -7,7 +7,7 @@ import { explained } from "../state/cluster.js";
 import type { Tone } from "../state/model.js";
 import { secretName } from "../state/resource-names.js";
 import { useQuery } from "../state/use-query.js";
-import { Ago, Badge, Loaded, ProjectLink } from "./basics.js";
+import { Badge, Loaded, Moment, ProjectLink } from "./basics.js";
 import { Table } from "./table.js";
 
 const ENTRIES_MAX = 500;
@@ -47,7 +47,7 @@ export function AuditTable({ project }: { readonly project?: string }): VNode {
             textOf={textOf}
             empty="Nothing has been recorded yet."
             columns={{
-              Time: ({ time }) => <Ago time={time} />,
+              Time: ({ time }) => <Moment time={time} />,
               Caller: ({ caller, address, machine }) => (
                 <span title={address ? `from ${address}, on ${machine}` : `on ${machine}`}>
                   {caller}

@@ -8,9 +8,9 @@ import {
   Inbox,
 } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { ApiError } from "../api/http.js";
-import { ago } from "../format.js";
+import { ago, logTime } from "../format.js";
 import { now } from "../state/browser.js";
 import { failure, machineName, nameOf } from "../state/cluster.js";
 import { type Condition, compareNames, type Tone } from "../state/model.js";
@@ -86,13 +86,36 @@ export function Ago({ time }: { readonly time: number | undefined }): VNode {
   return <time title={new Date(time).toLocaleString()}>{ago(time, now.value)}</time>;
 }
 
-/** The first few items with commas, and the number of the others. */
+/** The date and time of an entry in a history, which its reader compares with logs. */
+export function Moment({ time }: { readonly time: number | undefined }): VNode {
+  if (time === undefined) return <span class="muted">–</span>;
+  return (
+    <time class="moment" dateTime={new Date(time).toISOString()} title={ago(time, now.value)}>
+      {logTime(time)}
+    </time>
+  );
+}
+
+/** Returns the first `max` items, and a button that shows the others too. */
+export function useFirst<T>(items: readonly T[], max: number): [readonly T[], VNode | undefined] {
+  const [showsAll, setShowsAll] = useState(false);
+  if (showsAll || items.length <= max) return [items, undefined];
+  const button = (
+    <button type="button" class="more" onClick={() => setShowsAll(true)}>
+      and {items.length - max} more
+    </button>
+  );
+  return [items.slice(0, max), button];
+}
+
+/** The first few items with commas, and a button for the others. */
 export function Few({ items }: { readonly items: readonly ComponentChildren[] }): VNode {
+  const [shown, more] = useFirst(items, 4);
   if (items.length === 0) return <span class="muted">–</span>;
   return (
     <>
-      {items.slice(0, 4).flatMap((item, i) => (i === 0 ? [item] : [", ", item]))}
-      {items.length > 4 && <span class="muted"> and {items.length - 4} more</span>}
+      {shown.flatMap((item, i) => (i === 0 ? [item] : [", ", item]))}
+      {more && <> {more}</>}
     </>
   );
 }
@@ -130,12 +153,14 @@ export function ErrorNote({ error }: { readonly error: Error }): VNode {
 /** Shows a query's loading state, its error and its last result. */
 export function Loaded<T>(props: {
   readonly query: Query<T>;
+  /** It covers the page's own note about a lost connection. */
+  readonly isModal?: boolean;
   readonly children: (data: T) => ComponentChildren;
 }): VNode {
   const { data, error } = props.query;
   return (
     <>
-      {error && !failure.value && <ErrorNote error={error} />}
+      {error && (props.isModal || !failure.value) && <ErrorNote error={error} />}
       {data === undefined ? !error && <Loading /> : props.children(data)}
     </>
   );

@@ -1,9 +1,17 @@
 import { Activity } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
-import { explained, machineName, nameOf, type ShownEvent, shownEvents } from "../state/cluster.js";
+import {
+  explained,
+  loadAllEvents,
+  machineName,
+  nameOf,
+  type ShownEvent,
+  shownEvents,
+} from "../state/cluster.js";
 import { qualified } from "../state/names.js";
 import { href } from "../state/route.js";
-import { Ago, MachineLink, ProjectLink, Section, UnitLink } from "./basics.js";
+import { useQuery } from "../state/use-query.js";
+import { Loaded, MachineLink, Moment, ProjectLink, Section, UnitLink } from "./basics.js";
 import { Table } from "./table.js";
 
 const RECENT_MAX = 8;
@@ -54,7 +62,7 @@ export function EventTable(props: {
         ),
         Time: ({ time }) => (
           <span class="muted">
-            <Ago time={time} />
+            <Moment time={time} />
           </span>
         ),
         ...(props.events.some(projectOf) && {
@@ -63,6 +71,14 @@ export function EventTable(props: {
       }}
     />
   );
+}
+
+/** A selection of events that reaches as far back as the store. */
+export function AllEvents(props: Parameters<typeof EventTable>[0]): VNode {
+  const query = useQuery((signal) => loadAllEvents(signal).then(() => true), { onChange: false });
+  const table = <EventTable {...props} />;
+  // An empty list may only be incomplete.
+  return props.events.length > 0 ? table : <Loaded query={query}>{() => table}</Loaded>;
 }
 
 /** The newest few events, with a link to all. */

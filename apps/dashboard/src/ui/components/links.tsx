@@ -5,6 +5,7 @@ import { isSingleServer, machines } from "../state/cluster.js";
 import { type Addresses, isLoopback, type Link, linksOf, type Scheme } from "../state/links.js";
 import type { Unit } from "../state/model.js";
 import { type Query, useQuery } from "../state/use-query.js";
+import { useFirst } from "./basics.js";
 import { Icon } from "./icon.js";
 
 const LINKS_MAX = 3;
@@ -48,12 +49,13 @@ export function Links(props: {
   readonly units: readonly Unit[];
 }): VNode {
   const links = props.addresses ? linksOf(props.units, props.addresses) : [];
+  const [shown, more] = useFirst(links, LINKS_MAX);
   return (
     <div class="links">
-      {links.slice(0, LINKS_MAX).map((link) => (
+      {shown.map((link) => (
         <ExternalLink key={link.text} {...link} />
       ))}
-      {links.length > LINKS_MAX && <span class="muted">and {links.length - LINKS_MAX} more</span>}
+      {more}
     </div>
   );
 }

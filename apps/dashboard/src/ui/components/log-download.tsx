@@ -3,51 +3,40 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
 import { count } from "../format.js";
-import { machineName, nameOf } from "../state/cluster.js";
+import { isSingleServer, machineName, nameOf, sourceName } from "../state/cluster.js";
 import { logText } from "../state/log-buffer.js";
-import type { Unit } from "../state/model.js";
+import { collectLogs } from "../state/log-download.js";
+import type { LogSource } from "../state/log-sources.js";
 
-/** The units share this many lines equally. */
-const LINES_MAX = 200_000;
-
-/** Saves the units' journals as one text file, in the order of time. */
+/** Saves journals as one text file, in the order of time. */
 export function LogDownload(props: {
   readonly name: string;
-  readonly units: readonly Unit[];
+  readonly sources: readonly LogSource[];
 }): VNode {
-  const { units } = props;
+  const { sources } = props;
   const [isBusy, setBusy] = useState(false);
   const [notes, setNotes] = useState<readonly string[]>([]);
 
   async function download(): Promise<void> {
     setBusy(true);
-    const query = { lines: Math.ceil(LINES_MAX / units.length) };
-    const journals: JournalLine[][] = [];
-    const problems: string[] = [];
-    for (const { name } of units) {
-      const input = { parameters: { name }, query, timeoutMs: 120_000 };
-      const { text } = nameOf(name);
-      try {
-        const route = "GET /flotilla/v1/units/:name/journal";
-        const lines = (await callForLines(route, input).catch(ifNotFound)) ?? [];
-        journals.push(lines);
-        if (lines.length < query.lines) continue;
-        problems.push(`The file has only the last ${count(query.lines, "line")} of ${text}.`);
-      } catch (error) {
-        problems.push(`The file lacks ${text}: ${(error as Error).message}`);
-      }
-    }
-    const origin = ({ unit, machine }: JournalLine): string =>
-      `${machineName(machine)} ${nameOf(unit).text}`;
+    const { lines, cut, failed } = await collectLogs(sources, readJournal);
     const time = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, "");
-    if (journals.length > 0) save(`${props.name}-${time}.log`, logText(journals.flat(), origin));
-    setNotes(problems);
+    if (failed.size < sources.length) save(`${props.name}-${time}.log`, logText(lines, originOf));
+    setNotes([
+      ...[...failed].map(
+        ([source, error]) => `The file lacks ${sourceName(source)}: ${error.message}`,
+      ),
+      ...[...cut].map(
+        ([source, kept]) =>
+          `The file has only the last ${count(kept, "line")} of ${sourceName(source)}.`,
+      ),
+    ]);
     setBusy(false);
   }
 
   return (
     <>
-      <button type="button" disabled={isBusy || units.length === 0} onClick={download}>
+      <button type="button" disabled={isBusy || sources.length === 0} onClick={download}>
         {isBusy ? "Downloading…" : "Download"}
       </button>
       {notes.length > 0 && (
@@ -58,6 +47,18 @@ export function LogDownload(props: {
       )}
     </>
   );
+}
+
+async function readJournal({ name, removed }: LogSource, lines: number): Promise<JournalLine[]> {
+  const input = { parameters: { name }, query: { lines, removed }, timeoutMs: 120_000 };
+  return (
+    (await callForLines("GET /flotilla/v1/units/:name/journal", input).catch(ifNotFound)) ?? []
+  );
+}
+
+function originOf({ unit, machine }: JournalLine): string {
+  const { text } = nameOf(unit);
+  return isSingleServer.value ? text : `${machineName(machine)} ${text}`;
 }
 
 function save(name: string, text: string): void {

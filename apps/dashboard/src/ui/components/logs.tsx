@@ -14,6 +14,7 @@ import {
   resumeTime,
 } from "../state/log-buffer.js";
 import { type Matches, searchLogs } from "../state/log-search.js";
+import { type LogSource, logSources } from "../state/log-sources.js";
 import type { Unit } from "../state/model.js";
 import { route } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
@@ -27,13 +28,20 @@ const OMISSIONS_MAX = 5;
 /** A search reads whole logs, so it waits until the user has stopped typing. */
 const TYPING_MS = 300;
 
-/** The newest lines of some units, or the result of a search. `name` is for the downloaded file. */
-export function Logs(props: { readonly name: string; readonly units: readonly Unit[] }): VNode {
+/** The newest lines of some units, or the result of a search. */
+export function Logs(props: {
+  /** For the downloaded file. */
+  readonly name: string;
+  readonly units: readonly Unit[];
+  /** A search and a download also cover the removed instances of these. */
+  readonly templates: readonly string[];
+}): VNode {
   const [isPaused, setPaused] = useState(false);
   const [round, setRound] = useState(0);
   // A timer has no log of its own.
   const units = props.units.filter(({ name, compose }) => !(compose && name.endsWith(".timer")));
   const names = units.map(({ name }) => name);
+  const sources = logSources([...names, ...props.templates]);
   const text = route.value.query.get("q") ?? "";
 
   return (
@@ -49,12 +57,12 @@ export function Logs(props: { readonly name: string; readonly units: readonly Un
             Search again
           </button>
         )}
-        <LogDownload name={props.name} units={units} />
+        <LogDownload name={props.name} sources={sources} />
       </div>
       {text === "" ? (
         <NewestLines names={names} isPaused={isPaused} />
       ) : (
-        <Search key={`${round} ${text}`} names={names} text={text} />
+        <Search key={`${round} ${text}`} sources={sources} text={text} />
       )}
     </>
   );
@@ -121,13 +129,13 @@ async function fetchLines(
   return buffer;
 }
 
-function Search(props: { readonly names: readonly string[]; readonly text: string }): VNode {
-  const { names, text } = props;
+function Search(props: { readonly sources: readonly LogSource[]; readonly text: string }): VNode {
+  const { sources, text } = props;
   const query = useQuery<Matches>(
     async (signal, known) => {
       if (known !== undefined) return known;
       await sleep(TYPING_MS, signal);
-      return searchLogs(names, text, signal);
+      return searchLogs(sources, text, signal);
     },
     { onChange: false },
   );
@@ -146,7 +154,7 @@ function Search(props: { readonly names: readonly string[]; readonly text: strin
           {omissions.length > OMISSIONS_MAX && (
             <p class="muted">{omissions.length - OMISSIONS_MAX} more logs are incomplete.</p>
           )}
-          {lines.length > 0 && <LogLines lines={lines} showUnit={names.length > 1} />}
+          {lines.length > 0 && <LogLines lines={lines} showUnit={sources.length > 1} />}
         </>
       )}
     </Loaded>

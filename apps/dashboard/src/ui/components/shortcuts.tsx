@@ -1,6 +1,7 @@
 import { type IconNode, RotateCw, ScrollText, SquareTerminal } from "lucide";
 import type { VNode } from "preact";
 import type { Action } from "../actions/action.js";
+import { shellTargets } from "../shell/targets.js";
 import { hasRole } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import { href } from "../state/route.js";
@@ -19,7 +20,6 @@ interface Props {
 
 /** A row's shortcuts to its logs, a shell and a restart, as far as its state and the role allow. */
 export function Shortcuts({ subject, path, units, actions }: Props): VNode {
-  const isRunning = units.some(({ states }) => states.some(({ sub }) => sub === "running"));
   const restart = actions.find(({ verb }) => verb === "Restart");
   const shell = (
     <Link icon={SquareTerminal} to={href(...path, "shell")} title="Shell" of={subject} />
@@ -29,7 +29,7 @@ export function Shortcuts({ subject, path, units, actions }: Props): VNode {
       <Link icon={ScrollText} to={href(...path, "logs")} title="Logs" of={subject} />
       {hasRole("deploy") && (
         <>
-          {isRunning ? shell : <Unavailable icon={SquareTerminal} />}
+          {shellTargets(units).length > 0 ? shell : <Unavailable icon={SquareTerminal} />}
           {restart ? (
             <IconAction action={restart} look="shortcut" />
           ) : (

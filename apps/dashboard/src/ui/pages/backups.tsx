@@ -9,7 +9,14 @@ import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
 import { bytes, dateAndTime, duration } from "../format.js";
 import { now } from "../state/browser.js";
-import { explained, isLimited, isSingleServer, nameOf } from "../state/cluster.js";
+import {
+  explained,
+  isDown,
+  isLimited,
+  isSingleServer,
+  nameOf,
+  onMachine,
+} from "../state/cluster.js";
 import { type Exposure, exposuresOf } from "../state/exposure.js";
 import { qualified } from "../state/names.js";
 import { volumeName } from "../state/resource-names.js";
@@ -71,7 +78,8 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
       )}
       {running.map(({ type, machineName, startedAt }) => (
         <p key={`${type} ${startedAt}`} class="note busy" role="status">
-          <strong>In progress: {type}.</strong> It began <Ago time={startedAt} /> on {machineName}.
+          <strong>In progress: {type}.</strong> It began <Ago time={startedAt} />
+          {onMachine(machineName)}.
         </p>
       ))}
       {Object.entries({ "backup of Flotilla's settings": cluster, verification }).map(
@@ -137,16 +145,16 @@ function Summary({ all, status }: { readonly all: Exposure[]; readonly status: B
   return (
     <div class="tiles">
       <Tile
-        label="Volumes with a copy"
+        label="Protected data"
         value={`${included - bare} of ${included}`}
         tone={bare === 0 ? undefined : "bad"}
-        note={excluded > 0 ? `${excluded} more excluded` : "Including bind mounts"}
+        note={excluded > 0 ? `${excluded} more excluded` : "Volumes and bind mounts"}
       />
       <Tile
-        label="Oldest copy"
+        label={worst?.source === "standby" ? "Oldest standby" : "Oldest backup"}
         value={worst ? duration(worst.lossMs) : "–"}
         tone={worst?.tone === "busy" ? "busy" : undefined}
-        note={worst ? volumeName(worst.volume ?? worst.item).text : "There is no copy"}
+        note={worst ? volumeName(worst.volume ?? worst.item).text : "Nothing is protected"}
       />
       <Tile
         label="Next backup"
@@ -173,7 +181,9 @@ function Name({ item: { name, machineName, units }, volume }: Exposure): VNode {
       {!isSingleServer.value && (
         <div class="muted small">
           on {machineName || "every machine"}{" "}
-          {volume?.machineUp === false && <Badge tone="bad" label="down" />}
+          {(volume?.machineUp === false || isDown(machineName)) && (
+            <Badge tone="bad" label="down" />
+          )}
         </div>
       )}
     </>
@@ -190,7 +200,9 @@ function Loss({ source, lossMs, tone, item, isInDoubt }: Exposure): VNode {
         {source === "standby" && "after a failover"}
         {source === "standby" && item.lastBackupAt === undefined && "; everything if it is deleted"}
         {source === undefined &&
-          (item.onSameMachine ? "its backups are on the same machine" : "it has no other copy")}
+          (item.lastBackupAt === undefined
+            ? "it exists nowhere else"
+            : "its backups are on the same machine")}
       </div>
     </>
   );

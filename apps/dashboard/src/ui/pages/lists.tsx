@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { AuditTable } from "../components/audit-table.js";
 import { PageHead } from "../components/basics.js";
-import { EventTable } from "../components/event-table.js";
+import { AllEvents } from "../components/event-table.js";
 import { machinesOf, UnitTable } from "../components/unit-table.js";
 import { count } from "../format.js";
 import { listedUnits, machineName, shownEvents, unitNoun } from "../state/cluster.js";
@@ -40,7 +40,7 @@ export function EventsPage(): VNode {
   return (
     <>
       <PageHead title="Events" subtitle="The latest changes, newest first" />
-      <EventTable events={shownEvents.value} filter />
+      <AllEvents events={shownEvents.value} filter />
     </>
   );
 }

@@ -3,7 +3,8 @@ import { machineActions } from "../actions/machines.js";
 import { call } from "../api/http.js";
 import { ActionBar } from "../components/action-bar.js";
 import { Ago, Facts, PageHead, Section } from "../components/basics.js";
-import { EventTable } from "../components/event-table.js";
+import { DrainNote } from "../components/drain-note.js";
+import { AllEvents } from "../components/event-table.js";
 import { ResourceUse } from "../components/history.js";
 import { MachineTiles } from "../components/machine-meters.js";
 import { ProblemList, useDiagnosis } from "../components/problems.js";
@@ -39,6 +40,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
         {info && <ActionBar actions={machineActions(info)} />}
       </PageHead>
       {condition.detail && <p class={`note ${condition.tone}`}>{condition.detail}</p>}
+      <DrainNote machine={machine} />
       <ProblemList findings={diagnosis?.findings.filter(({ where }) => where === name) ?? []} />
       {report && (
         <div class="tiles">
@@ -60,7 +62,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
         </Section>
       )}
       <Section title="Recent events">
-        <EventTable events={events.slice(0, EVENTS_MAX)} />
+        <AllEvents events={events.slice(0, EVENTS_MAX)} />
       </Section>
     </>
   );

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { ActionButtons } from "../actions/dialog.js";
 import { machineActions } from "../actions/machines.js";
 import { Badge, MachineLink, PageHead } from "../components/basics.js";
+import { DrainNote } from "../components/drain-note.js";
 import { ResourceUse } from "../components/history.js";
 import { PoolList } from "../components/pool-list.js";
 import { Table } from "../components/table.js";
@@ -19,6 +20,9 @@ export function MachinesPage(): VNode {
   return (
     <>
       <PageHead title="Machines" subtitle={count(machines.length, "machine")} />
+      {machines.map((machine) => (
+        <DrainNote key={machine.id} machine={machine} />
+      ))}
       <Table
         label="Machines"
         rows={machines}

@@ -95,7 +95,7 @@ export function VolumeTable(props: {
       }
       columns={{
         Name: (volume) => (
-          <span class="name" title={volume.name}>
+          <span class="name" title={volume.anonymous ? volume.name : undefined}>
             {volumeName(volume).text}
           </span>
         ),

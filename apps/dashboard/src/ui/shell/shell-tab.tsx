@@ -7,6 +7,7 @@ import { Icon } from "../components/icon.js";
 import { hasRole, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import type { Ending } from "./connection.js";
+import { shellTargets } from "./targets.js";
 import type { OpenTerminal, ShellTarget } from "./terminal.js";
 
 /** The keys that a phone's keyboard lacks. */
@@ -25,12 +26,19 @@ export function ShellTab({ units }: { readonly units: readonly Unit[] }): VNode 
   if (!hasRole("deploy"))
     return <Empty icon={SquareTerminal}>A shell needs the role deploy.</Empty>;
 
-  const targets = runningTargets(units);
+  const targets = shellTargets(units);
+  const hasBarred = units.some(({ unconfined }) => unconfined);
   const open = (target: ShellTarget): void =>
     setOpened({ target, serial: (opened?.serial ?? 0) + 1 });
   return (
     <>
-      {targets.length === 0 && (
+      {hasBarred && (
+        <p class="note idle">
+          Your access is limited to this project, so you can open a shell only in containers that
+          were deployed with such access.
+        </p>
+      )}
+      {targets.length === 0 && !hasBarred && (
         <Empty icon={SquareTerminal}>A shell needs a running container.</Empty>
       )}
       <div class="shell-buttons">
@@ -49,12 +57,6 @@ export function ShellTab({ units }: { readonly units: readonly Unit[] }): VNode 
         />
       )}
     </>
-  );
-}
-
-function runningTargets(units: readonly Unit[]): ShellTarget[] {
-  return units.flatMap(({ name, states }) =>
-    states.filter(({ sub }) => sub === "running").map(({ machine }) => ({ unit: name, machine })),
   );
 }
 

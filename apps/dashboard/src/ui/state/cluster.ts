@@ -12,8 +12,10 @@ import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
 import { ApiError, call } from "../api/http.js";
+import { boundEvents } from "./event-buffer.js";
 import { type Described, describeEvents } from "./event-text.js";
 import type { Reword } from "./log-buffer.js";
+import type { LogSource } from "./log-sources.js";
 import {
   type Application,
   groupApplications,
@@ -34,9 +36,10 @@ import {
 import { refresher } from "./refresher.js";
 import { withVolumeNames } from "./resource-names.js";
 
-const EVENTS_MAX = 500;
 /** Many revisions of the store have no event, or none that this user may see. */
-const PAST_REVISIONS = 2_000;
+const RECENT_REVISIONS = 2_000;
+/** All that the embedded store keeps. */
+const KEPT_REVISIONS = 50_000;
 /** The number of waiting units whose reason is fetched with each refresh. */
 const REASONS_MAX = 12;
 /** Events trigger a refresh at once. The interval catches what has no event, such as pull progress. */
@@ -61,6 +64,10 @@ export const failure: Signal<Error | undefined> = signal(undefined);
 export const isStreaming: Signal<boolean> = signal(false);
 /** Increases with every batch of events and every action. */
 export const changes: Signal<number> = signal(0);
+
+let nextEventId = 0;
+/** The revision up to which {@link loadAllEvents} has read the events, if it has. */
+let pastEnd: number | undefined;
 
 const knownNames = signal<ReadonlyMap<string, string>>(new Map());
 
@@ -123,6 +130,11 @@ export function nameOf(unit: string): DisplayName {
   return displayName(unit, composeUnits.value);
 }
 
+/** The name of a log in a sentence. */
+export function sourceName({ name, removed }: LogSource): string {
+  return `${removed ? "earlier containers of " : ""}${nameOf(name).text}`;
+}
+
 /** Tells whether a unit is shown as this service. A `container_name` may equal it, so the text does not decide. */
 export function standsForService(unit: string, service: string): boolean {
   const { text, isContainer } = nameOf(unit);
@@ -163,6 +175,16 @@ export function machineName(id: string): string {
   return knownNames.value.get(id) ?? id.slice(0, 8);
 }
 
+/** Returns ` on NAME` for a sentence, or nothing on a single server. */
+export function onMachine(name: string): string {
+  return isSingleServer.value ? "" : ` on ${name}`;
+}
+
+/** Tells whether the machine with this name is down. */
+export function isDown(name: string): boolean {
+  return downMachines.value.some((machine) => machine.name === name);
+}
+
 export function rememberNames(named: readonly { id: string; name: string }[]): void {
   const added = named.filter(({ id, name }) => knownNames.peek().get(id) !== name);
   if (added.length === 0) return;
@@ -182,6 +204,7 @@ export function forgetCluster(): void {
     projects.value = [];
     composeUnits.value = new Map();
     events.value = [];
+    pastEnd = undefined;
     failure.value = undefined;
   });
 }
@@ -259,23 +282,27 @@ function rememberComposeUnits(all: readonly UnitInfo[]): void {
   composeUnits.value = new Map(entries.flatMap(([name, unit]) => (unit ? [[name, unit]] : [])));
 }
 
-let nextEventId = 0;
-
 async function followEvents(signal: AbortSignal): Promise<void> {
   let after = events.peek()[0]?.revision;
   for (let retryMs = 250; !signal.aborted; retryMs = Math.min(2 * retryMs, RETRY_MAX_MS)) {
     try {
-      const query = after === undefined ? { back: PAST_REVISIONS } : { after };
+      const query = after === undefined ? { back: RECENT_REVISIONS } : { after };
       for await (const received of readEvents(query, signal)) {
         if (received.length === 0) continue;
         retryMs = 250;
         after = received.at(-1)?.revision;
-        addEvents(received);
+        const unknown = received.filter(({ revision }) => revision > (pastEnd ?? 0));
+        batch(() => {
+          setEvents([...numbered(unknown), ...events.peek()]);
+          isStreaming.value = true;
+          changes.value++;
+        });
       }
     } catch (error) {
       if (error instanceof ApiError && error.status === 410) {
         after = undefined;
         events.value = [];
+        pastEnd = undefined;
       }
     }
     isStreaming.value = false;
@@ -284,16 +311,35 @@ async function followEvents(signal: AbortSignal): Promise<void> {
   }
 }
 
-function addEvents(received: readonly ClusterEvent[]): void {
-  const added = received
+/** Adds the events before the recent ones, once. A full list needs them, and a first page should not wait for them. */
+export async function loadAllEvents(signal: AbortSignal): Promise<void> {
+  if (pastEnd !== undefined) return;
+  let past: NumberedEvent[] = [];
+  let end: number | undefined;
+  for await (const received of readEvents({ back: KEPT_REVISIONS, follow: false }, signal)) {
+    past = boundEvents([...numbered(received), ...past]);
+    end = received.find(({ type }) => type === "ready")?.revision ?? end;
+  }
+  if (end === undefined || signal.aborted) return;
+
+  // Each revision comes from one of the two streams: the live one has only those after the other's end.
+  pastEnd = end;
+  setEvents([...events.peek().filter(({ revision }) => revision > end), ...past]);
+}
+
+/** Numbers a batch of the stream, and puts the newest first. */
+function numbered(received: readonly ClusterEvent[]): NumberedEvent[] {
+  rememberNames(received.flatMap((e) => ("name" in e ? [{ id: e.machine, name: e.name }] : [])));
+  return received
     .filter(({ type }) => type !== "ready")
-    .map((event) => ({ ...event, id: nextEventId++ }));
+    .map((event) => ({ ...event, id: nextEventId++ }))
+    .reverse();
+}
+
+function setEvents(all: readonly NumberedEvent[]): void {
   batch(() => {
-    rememberNames(received.flatMap((e) => ("name" in e ? [{ id: e.machine, name: e.name }] : [])));
-    events.value = [...added.reverse(), ...events.peek()].slice(0, EVENTS_MAX);
+    events.value = boundEvents(all);
     const listed = units.peek();
     if (listed !== undefined) rememberComposeUnits(listed);
-    isStreaming.value = true;
-    changes.value++;
   });
 }

@@ -16,6 +16,7 @@ describe("links", () => {
     [{ ip: "fd00::2" }, "[fd00::2]:8080", "http://[fd00::2]:8080"],
     [{ ip: "127.0.0.1" }, "127.0.0.1:8080", undefined],
     [{ protocol: "udp" }, "nas:8080/udp", undefined],
+    [{ container: 5432 }, "nas:8080", undefined],
     [{ count: 3 }, "nas:8080-8082", undefined],
   ])("shows the port %j as %s", (more, text, href) => {
     expect(portLink({ ...port, ...more }, "nas")).toEqual({ text, href });

@@ -7,7 +7,7 @@ export type Described<E extends ClusterEvent> = E & { readonly phrase: string };
 
 const REQUESTS = { launched: "start", loaded: "stop", inactive: "unload" };
 const AVAILABILITIES = {
-  active: "accepts new units again",
+  active: "accepts new containers again",
   cordoned: "was cordoned",
   draining: "is being drained",
 };
@@ -30,13 +30,14 @@ const PLACEMENTS = new Set<ClusterEvent["type"]>([
   "unit-unscheduled",
   "unit-gone",
 ]);
+const CLUSTER_EVENTS = new Set<ClusterEvent["type"]>(["engine", "machine-changed"]);
 const STOPPED = "stopped";
 const STARTING = "is starting";
 const RESTARTING = "exited and will restart";
 
 /**
  * Puts events into words. Both lists are newest first. Events that tell a user nothing, such as the loading
- * of a unit before its start, are left out. On a single server, so are placements and the machine's name.
+ * of a unit before its start, are left out. On a single server, so are placements, elections and the machine's name.
  */
 export function describeEvents<E extends ClusterEvent>(
   events: readonly E[],
@@ -46,10 +47,14 @@ export function describeEvents<E extends ClusterEvent>(
   /** The latest verb of each unit on each machine, and the latest phrase of each rollout. */
   const last = new Map<string, string>();
   const stopping = new Set<string>();
+  const created = new Set<string>();
   const describe = (event: ClusterEvent): string | undefined => {
+    if (event.type === "unit-created") created.add(event.unit);
     if (event.type === "unit-wanted") {
       if (event.desired === "launched") stopping.delete(event.unit);
       else stopping.add(event.unit);
+      // A new unit's first desired state stops nothing.
+      if (created.delete(event.unit) && event.desired !== "launched") return undefined;
     }
     if (event.type === "rollout") {
       const phrase = phraseOf(event, machineName)!;
@@ -57,6 +62,7 @@ export function describeEvents<E extends ClusterEvent>(
       last.set(event.unit, phrase);
       return isNew ? phrase : undefined;
     }
+    if (isSingleServer && CLUSTER_EVENTS.has(event.type)) return undefined;
     if (!("unit" in event && "machine" in event)) return phraseOf(event, machineName);
     const place = `${event.unit} ${event.machine}`;
     const before = last.get(place) ?? STOPPED;

@@ -3,6 +3,20 @@ import type { IngressInfo, IngressRoute, NetworkInfo, NetworkPorts } from "@flot
 /** Containers serve HTTPS on these ports by convention. */
 const HTTPS_PORTS = [443, 8443, 9443];
 
+/** Containers speak other protocols than HTTP on these ports. */
+const OTHER_PORTS: ReadonlySet<number> = new Set(
+  Object.values({
+    databases: [1433, 1521, 3306, 5432, 6432, 7687, 9042, 26257, 27017],
+    caches: [6379, 11211, 26379],
+    queues: [1883, 4222, 5671, 5672, 8883, 9092],
+    mail: [25, 110, 143, 465, 587, 993, 995, 1025, 4190],
+    files: [21, 139, 445, 873, 2049, 22000],
+    logins: [22, 23, 389, 636, 2222, 3389, 5900],
+    network: [53, 514, 853, 1080, 1194, 3478],
+    media: [554, 1935, 6881, 8554, 25565, 51413],
+  }).flat(),
+);
+
 /** The scheme of a link to a published port. */
 export type Scheme = "http" | "https";
 
@@ -46,7 +60,7 @@ export function routesOf(ingress: IngressInfo, units: readonly Served[]): Ingres
   return ingress.routes.filter(({ owners }) => owners.some((name) => names.has(name)));
 }
 
-/** Returns all addresses of these units, each once: host names first, and then published ports. */
+/** Returns all addresses of these units, each once: host names, ports, and last those that are no links. */
 export function linksOf(units: readonly Served[], addresses: Addresses): Link[] {
   const { ingress, network, hostOf } = addresses;
   const routes = routesOf(ingress, units).map((route) => linkOf(route, ingress));
@@ -54,7 +68,8 @@ export function linksOf(units: readonly Served[], addresses: Addresses): Link[] 
     ports.map((published) => portLink(published, hostOf(machine, schemeOf(published)))),
   );
   const all = [...routes, ...siteLinks(units), ...ports];
-  return [...new Map(all.map((link) => [link.text, link])).values()];
+  const distinct = [...new Map(all.map((link) => [link.text, link])).values()];
+  return distinct.toSorted((a, b) => Number(a.href === undefined) - Number(b.href === undefined));
 }
 
 /** Returns the sites that these units declare for Traefik or a similar proxy. */
@@ -83,7 +98,8 @@ export function portLink(ports: NetworkPorts, machineHost: string): Link {
 
   // A port on the machine's loopback address would lead to the browser's own computer.
   const isLocal = !isEverywhere && isLoopback(host);
-  if (protocol !== "tcp" || count > 1 || isLocal) return { text };
+  const mayBeWeb = protocol === "tcp" && count === 1 && !OTHER_PORTS.has(ports.container);
+  if (!mayBeWeb || isLocal) return { text };
   return { text, href: `${schemeOf(ports)}://${text}` };
 }
 

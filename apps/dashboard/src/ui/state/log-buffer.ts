@@ -1,4 +1,4 @@
-import type { JournalLine } from "@flotilla/client";
+import type { JournalEvent, JournalLine } from "@flotilla/client";
 import { failedRun } from "@flotilla/client/internal/status";
 import { isOneOf, withoutColours } from "@flotilla/internal";
 
@@ -7,6 +7,8 @@ export const LINES_MAX = 500;
 /** The lines that one request asks for. A unit that writes more between two requests leaves a gap. */
 export const BATCH_LINES = 500;
 const MESSAGE_CHARACTERS_MAX = 2_000;
+/** The characters that a shortened line keeps before a match. */
+const CONTEXT_CHARACTERS = 200;
 /** How far the clocks of two machines may differ without losing lines. */
 const CLOCK_SKEW_MS = 5_000;
 /** The lines that explain a failure. */
@@ -66,9 +68,9 @@ export function appendLines(
   };
 }
 
-/** Prepares a line for the page. */
-export function shownLine(line: JournalLine, id: number): LogLine {
-  return { ...line, message: shorten(withoutColours(line.message)), id, afterGap: false };
+/** Prepares a line for the page. A long one keeps the part that has the text `found`. */
+export function shownLine(line: JournalLine, id: number, found = ""): LogLine {
+  return { ...line, message: shorten(withoutColours(line.message), found), id, afterGap: false };
 }
 
 /**
@@ -81,20 +83,27 @@ export function linesBeforeFailure(
   { replaced = false }: { readonly replaced?: boolean } = {},
 ): LogLine[] {
   const attempt = failedRun(journal, { replaced });
-  const failure = attempt.findLastIndex(({ event }) =>
-    isOneOf(event, ["crashed", "start-failed", "unhealthy"]),
-  );
-  const before = failure < 0 ? attempt : attempt.slice(0, failure + 1);
+  const endAfter = (...events: JournalEvent[]): number =>
+    attempt.findLastIndex(({ event }) => isOneOf(event, events)) + 1;
+  // The runs of a crash loop may also exit with code 0.
+  const end =
+    endAfter("crashed", "start-failed", "unhealthy") || endAfter("completed", "terminated");
+  const before = end === 0 ? attempt : attempt.slice(0, end);
   // Each earlier run of a crash loop would repeat the same error.
   const start = before.findLastIndex(({ event }) => event === "restarting");
   const telling = before.slice(start + 1).flatMap((line) => reword(line) ?? []);
-  return telling.slice(-FAILURE_LINES).map(shownLine);
+  return telling.slice(-FAILURE_LINES).map((line, id) => shownLine(line, id));
 }
 
-function shorten(message: string): string {
+function shorten(message: string, found: string): string {
   if (message.length <= MESSAGE_CHARACTERS_MAX) return message;
+  const match = message.toLowerCase().indexOf(found.toLowerCase());
+  const isBeyond = match + found.length > MESSAGE_CHARACTERS_MAX;
+  const start = isBeyond ? Math.max(0, match - CONTEXT_CHARACTERS) : 0;
+  const end = start + MESSAGE_CHARACTERS_MAX;
   // A slice would keep the whole string in memory.
-  return `${[...message.slice(0, MESSAGE_CHARACTERS_MAX)].join("")}…`;
+  const part = [...message.slice(start, end)].join("");
+  return `${start > 0 ? "…" : ""}${part}${end < message.length ? "…" : ""}`;
 }
 
 /** Formats lines for a file, in the order of time. No control character is left for a terminal to obey. */

@@ -1,7 +1,8 @@
 import type { JournalLine } from "@flotilla/client";
 import { ApiError, callForLines, ifNotFound } from "../api/http.js";
-import { nameOf, plainWords } from "./cluster.js";
+import { plainWords, sourceName } from "./cluster.js";
 import { type LogLine, shownLine } from "./log-buffer.js";
+import { distinctLines, type LogSource } from "./log-sources.js";
 
 /** The number of matches that a search shows. */
 const MATCHES_MAX = 500;
@@ -19,21 +20,21 @@ export interface Matches {
   readonly omissions: readonly string[];
 }
 
-/** Searches the whole logs of some units. A log that cannot be searched does not hide the others. */
+/** Searches whole logs. A log that cannot be searched does not hide the others. */
 export async function searchLogs(
-  units: readonly string[],
+  sources: readonly LogSource[],
   text: string,
   signal: AbortSignal,
 ): Promise<Matches> {
-  const waiting = [...units];
+  const waiting = [...sources];
   const omissions: string[] = [];
   let found: JournalLine[] = [];
 
   async function searchInTurn(): Promise<void> {
-    for (let unit = waiting.shift(); unit && !signal.aborted; unit = waiting.shift()) {
-      const { lines, notes } = await searchUnit(unit, text, signal);
-      omissions.push(...notes.map((note) => `${nameOf(unit).text}: ${note}`));
-      const merged = found.concat(lines).sort((a, b) => a.timestamp - b.timestamp);
+    for (let source = waiting.shift(); source && !signal.aborted; source = waiting.shift()) {
+      const { lines, notes } = await searchUnit(source, text, signal);
+      omissions.push(...notes.map((note) => `${sourceName(source)}: ${note}`));
+      const merged = distinctLines(found.concat(lines)).sort((a, b) => a.timestamp - b.timestamp);
       found = merged.slice(-MATCHES_MAX);
     }
   }
@@ -41,7 +42,8 @@ export async function searchLogs(
 
   // Matches do not follow each other in their log, so each is reworded alone.
   const reworded = found.flatMap((line) => plainWords()(line) ?? []);
-  return { lines: reworded.map(shownLine), isCut: found.length === MATCHES_MAX, omissions };
+  const lines = reworded.map((line, id) => shownLine(line, id, text));
+  return { lines, isCut: found.length === MATCHES_MAX, omissions };
 }
 
 interface UnitMatches {
@@ -49,8 +51,12 @@ interface UnitMatches {
   readonly notes: readonly string[];
 }
 
-async function searchUnit(name: string, text: string, signal: AbortSignal): Promise<UnitMatches> {
-  const query = { text, matches: MATCHES_MAX };
+async function searchUnit(
+  { name, removed }: LogSource,
+  text: string,
+  signal: AbortSignal,
+): Promise<UnitMatches> {
+  const query = { text, matches: MATCHES_MAX, removed };
   const input = { parameters: { name }, query, signal, timeoutMs: TIMEOUT_MS };
   try {
     const route = "GET /flotilla/v1/units/:name/journal/search";

@@ -224,7 +224,7 @@ export function awaitsTrigger(unit: Unit, members: readonly Unit[]): boolean {
 
 /**
  * Sums up units as "2/3 running". Completed units, schedules and their jobs do not count, and stopped
- * units are added. It is red if a service is down, and yellow if one is only degraded.
+ * and exited units are added. It is red if a service is down, and yellow if one is only degraded.
  */
 export function summarize(all: readonly Unit[]): Condition {
   const isSchedule = ({ name, compose }: Unit): boolean => !!compose && name.endsWith(".timer");
@@ -240,8 +240,11 @@ export function summarize(all: readonly Unit[]): Condition {
   }
 
   const running = active.filter(({ condition }) => condition.tone === "good").length;
-  const stopped = units.filter(({ condition }) => condition.label === "stopped").length;
-  const label = `${running}/${active.length} running${stopped > 0 ? `, ${stopped} stopped` : ""}`;
+  const ended = ["stopped", "exited"].flatMap((status) => {
+    const { length } = units.filter(({ condition }) => condition.label === status);
+    return length > 0 ? `${length} ${status}` : [];
+  });
+  const label = [`${running}/${active.length} running`, ...ended].join(", ");
   const faulty = active.filter(({ condition }) => condition.tone === "bad");
   const dead = faulty.filter(({ verdict }) => verdict?.severity !== "warning");
   const tone = dead.length > 0 ? "bad" : running < active.length ? "busy" : "good";

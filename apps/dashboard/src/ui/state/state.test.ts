@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { boundEvents } from "./event-buffer.js";
 import { describeEvents } from "./event-text.js";
 import { linkOf } from "./links.js";
 import {
@@ -8,7 +9,9 @@ import {
   LINES_MAX,
   linesBeforeFailure,
   resumeTime,
+  shownLine,
 } from "./log-buffer.js";
+import { collectLogs } from "./log-download.js";
 import { groupApplications, groupServices, joinUnits } from "./model.js";
 import { displayName, qualified, withDisplayNames } from "./names.js";
 import { addSample } from "./usage.js";
@@ -160,6 +163,16 @@ describe("Compose", () => {
     ]);
   });
 
+  it("keeps a service that has exited with code 0 in its project's status", () => {
+    const of = (service) => ({ compose: { project: "shop", service } });
+    const exited = { ...of("web"), run: { type: "succeeded", as: "container" } };
+    const units = joinUnits(
+      [unit("shop-db@1.service", of("db")), unit("shop-web@1.service", exited)],
+      [state("shop-db@1.service")],
+    );
+    expect(groupApplications(units)[0].condition.label).toBe("1/1 running, 1 exited");
+  });
+
   it("does not take a container that was killed by its stop for a failed one", () => {
     const stopped = { desired: "loaded", run: { type: "stopped", by: "user" } };
     const [{ condition }] = joinUnits(
@@ -230,6 +243,13 @@ it("describes a replica's life, without the states that say nothing", () => {
   ]);
 });
 
+it("does not say that a new unit was asked to unload", () => {
+  const asked = (desired) => ({ type: "unit-wanted", unit: "a", desired });
+  const life = [{ type: "unit-created", unit: "a" }, asked("inactive"), asked("launched")];
+  const described = describeEvents(life.toReversed(), String);
+  expect(described.map(({ phrase }) => phrase)).toEqual(["was asked to start", "was created"]);
+});
+
 it("does not call a stop that was asked for a failure", () => {
   const state = (active) => ({ type: "unit-state", unit: "a", machine: "1", active, sub: "" });
   const asked = (desired) => ({ type: "unit-wanted", unit: "a", desired });
@@ -248,6 +268,12 @@ it("does not call a stop that was asked for a failure", () => {
     "was asked to start",
     "failed",
   ]);
+});
+
+it("keeps the events of a quiet service among those of a busy one", () => {
+  const busy = Array.from({ length: 9_000 }, (_, i) => ({ unit: `ci-job-run-${i}.service` }));
+  const quiet = [{ unit: "shop-web@1.service" }, { type: "machine-left" }];
+  expect(boundEvents([...busy, ...quiet])).toEqual([...busy.slice(0, 500), ...quiet]);
 });
 
 describe("log buffer", () => {
@@ -307,6 +333,38 @@ describe("log buffer", () => {
     const output = (line) => (line.event ? undefined : line);
     const shown = linesBeforeFailure(journal, output, { replaced });
     expect(shown.map(({ message }) => message)).toEqual(["3"]);
+  });
+
+  it("shows the last whole run of a loop that exits with code 0", () => {
+    const journal = "[starting] usage [completed] [restarting] [starting]"
+      .split(" ")
+      .map((message) => ({ message, event: /^\[(.*)\]$/.exec(message)?.[1] }));
+    const shown = linesBeforeFailure(journal, (line) => (line.event ? undefined : line));
+    expect(shown.map(({ message }) => message)).toEqual(["usage"]);
+  });
+
+  it("keeps the match of a long line", () => {
+    const line = { message: `${"a".repeat(5_000)}Needle${"b".repeat(5_000)}` };
+    expect(shownLine(line, 0, "needle").message).toMatch(/^…a{200}Needleb{1794}…$/);
+  });
+
+  it.for([
+    [[410, 9, 9, 9, 9, 9], []],
+    [
+      [3_000, 10, 1_500],
+      [995, 995],
+    ],
+  ])("downloads logs of %j lines, and cuts the longest to %j", async ([sizes, kept]) => {
+    const sources = sizes.map((size, index) => ({ name: `u${index}`, size }));
+    const read = async ({ name, size }, count) => lines(0, size, name).slice(-count);
+    const download = await collectLogs(sources, read, 2_000);
+    expect([...download.cut.values()]).toEqual(kept);
+    expect(download.lines.length).toBe(
+      Math.min(
+        2_000,
+        sizes.reduce((a, b) => a + b),
+      ),
+    );
   });
 
   it("removes colour codes and cuts long lines", () => {

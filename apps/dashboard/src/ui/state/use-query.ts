@@ -1,7 +1,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
+import { NoResponse } from "../api/http.js";
 import { isVisible } from "./browser.js";
 import { changes } from "./cluster.js";
 import { type Pace, refresher } from "./refresher.js";
+
+/** A query that got no response is repeated after this time, whatever its interval is. */
+const RETRY_MS = 2_000;
 
 /** The last result, and the error if the last attempt failed. Both are absent while loading. */
 export interface Query<T> {
@@ -37,10 +41,11 @@ export function useQuery<T>(
         last = { data: await latest.current.load(signal, last.data) };
       } catch (error) {
         last = { ...last, error: error as Error };
+        if (error instanceof NoResponse) setTimeout(() => refresh(), RETRY_MS);
       }
       if (!signal.aborted) setState({ ...last, key });
     };
-    const refresh = refresher(run, { intervalMs, pauseMs }, signal);
+    const refresh: () => void = refresher(run, { intervalMs, pauseMs }, signal);
     const seen = changes.peek();
     if (onChange) {
       const unsubscribe = changes.subscribe((count) => count > seen && refresh());

@@ -27,7 +27,7 @@ export function ClusterOverview(): VNode {
   const others = applications.value.filter(({ kind }) => kind !== "project");
   const unitsOn = new Map<string, Unit[]>(machines.map(({ id }) => [id, []]));
   for (const unit of instances) for (const id of machinesOf(unit)) unitsOn.get(id)?.push(unit);
-  const up = machines.filter(({ info }) => info).length;
+  const up = machines.filter(({ isUp }) => isUp).length;
   // Cards keep their places, unless a machine with a problem would then not be shown.
   const shown = (machines.length > MACHINES_MAX ? machines.toSorted(byCondition) : machines).slice(
     0,
@@ -45,7 +45,7 @@ export function ClusterOverview(): VNode {
         <Tile
           label="Machines"
           value={`${up}/${machines.length} up`}
-          tone={up < machines.length ? "bad" : undefined}
+          tone={machines.some(({ condition }) => condition.tone === "bad") ? "bad" : undefined}
           note={
             versions.size === 1 ? `Version ${[...versions][0]}` : count(versions.size, "version")
           }
@@ -96,7 +96,7 @@ function quorumOf(cluster: ClusterInfo | undefined, machines: readonly Machine[]
     return { value: "No quorum", tone: "bad", note: "No leader; changes are refused" };
   }
   const voters = kind === "embedded" ? members.filter(({ learner }) => !learner) : listed;
-  const down = new Set(machines.filter(({ info }) => !info).map(({ name }) => name));
+  const down = new Set(machines.filter(({ isUp }) => !isUp).map(({ name }) => name));
   const up = voters.filter(({ name }) => !down.has(name)).length;
   const spare = up - Math.floor(voters.length / 2) - 1;
   return {

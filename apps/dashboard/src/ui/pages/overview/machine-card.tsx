@@ -1,7 +1,8 @@
 import type { VNode } from "preact";
 import { ActionButtons } from "../../actions/dialog.js";
 import { machineActions } from "../../actions/machines.js";
-import { Ago, Badge, MachineLink } from "../../components/basics.js";
+import { Ago, Badge, MachineLink, useFirst } from "../../components/basics.js";
+import { DrainNote } from "../../components/drain-note.js";
 import { MachineMeters } from "../../components/machine-meters.js";
 import { nameOf } from "../../state/cluster.js";
 import type { Machine } from "../../state/machines.js";
@@ -16,7 +17,7 @@ export function MachineCard(props: {
   readonly units: readonly Unit[];
 }): VNode {
   const { id, name, ip, condition, info, down, report, member } = props.machine;
-  const { units } = props;
+  const [units, more] = useFirst(props.units, CHIPS_MAX);
   return (
     <article class={`card machine ${condition.tone}`} aria-label={name}>
       <div class="section-head">
@@ -34,12 +35,13 @@ export function MachineCard(props: {
           {down.since !== undefined && <Ago time={down.since} />}.
         </p>
       )}
+      <DrainNote machine={props.machine} />
       {report && <MachineMeters report={report} />}
       <div class="chips">
-        {units.slice(0, CHIPS_MAX).map((unit) => (
+        {units.map((unit) => (
           <Chip key={unit.name} unit={unit} machine={id} />
         ))}
-        {units.length > CHIPS_MAX && <span class="muted">and {units.length - CHIPS_MAX} more</span>}
+        {more}
         {units.length === 0 && <span class="muted">Nothing is placed here.</span>}
       </div>
       <div class="buttons">{info && <ActionButtons actions={machineActions(info)} />}</div>

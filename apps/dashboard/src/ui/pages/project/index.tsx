@@ -1,10 +1,11 @@
+import { unitPrefix } from "@flotilla/internal/compose";
 import type { VNode } from "preact";
 import { updateAction } from "../../actions/image-updates.js";
 import { wholeProjectActions } from "../../actions/units.js";
 import { ActionBar } from "../../components/action-bar.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
-import { EventTable } from "../../components/event-table.js";
+import { AllEvents } from "../../components/event-table.js";
 import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
 import { LastUpdateCard } from "../../components/last-update.js";
@@ -39,6 +40,12 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
   const events = shownEvents.value.filter(
     (event) => "unit" in event && nameOf(event.unit).project === name,
   );
+  const templates = members.map((unit) => unit.name).filter(isTemplate);
+  // After `compose down`, only the record leads to the logs that are kept.
+  const isDown = members.length === 0 && !isFolder(name);
+  const declared = (isDown ? (record?.services ?? []) : []).map(
+    (service) => `${unitPrefix(name)}${service}@.service`,
+  );
   const kind = isFolder(name) ? "Folder of units" : "Compose project";
   const hasImages = containers.some(({ image }) => image !== undefined);
   // The page of a folder's unit has its file.
@@ -58,7 +65,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
           ]}
         />
       </PageHead>
-      <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
+      <AutoscaleNote templates={templates} />
       <Tabs
         tabs={{
           Summary: (
@@ -78,12 +85,12 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
               <ResourceUse of={{ project: name }} live={containers} />
             </>
           ),
-          Logs: <Logs name={name} units={containers} />,
+          Logs: <Logs name={name} units={containers} templates={[...templates, ...declared]} />,
           Shell: <ShellTab units={containers} />,
           ...(hasFiles && { Files: <ProjectFiles project={name} /> }),
           Deployments: <Deployments project={name} query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
-          Events: <EventTable events={events} filter />,
+          Events: <AllEvents events={events} filter />,
           Audit: <AuditTable project={name} />,
         }}
       />

@@ -11,7 +11,7 @@ import {
   Section,
   UnitLink,
 } from "../../components/basics.js";
-import { EventTable } from "../../components/event-table.js";
+import { AllEvents } from "../../components/event-table.js";
 import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
@@ -97,10 +97,12 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
               {runs}
               <Endpoints units={instances} />
               {use}
-              {(!isSingleServer.value || example.unplaced) && <Placement name={name} />}
+              {!isSingleServer.value && <Placement name={name} />}
             </>
           ),
-          Logs: <Logs name={nameOf(name).text} units={instances} />,
+          Logs: (
+            <Logs name={nameOf(name).text} units={instances} templates={isGroup ? [name] : []} />
+          ),
           Shell: <ShellTab units={instances} />,
           Revisions:
             compose && isOfComposeFile ? (
@@ -198,5 +200,5 @@ function Events({ about }: { readonly about: readonly string[] }): VNode {
   const own = shownEvents.value.filter(
     (event) => "unit" in event && (names.has(event.unit) || names.has(templateOf(event.unit))),
   );
-  return <EventTable events={own} filter />;
+  return <AllEvents events={own} filter />;
 }

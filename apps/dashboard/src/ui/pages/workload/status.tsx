@@ -41,7 +41,7 @@ export function Status({ unit }: { readonly unit: Unit }): VNode {
             {awaits && !detail && (
               <p class="note busy">Not started: {explained(awaits, project)}</p>
             )}
-            {reports.length === 0 && <Empty>It is not on any machine.</Empty>}
+            {reports.length === 0 && <Empty>It does not run.</Empty>}
             {reports.slice(0, MACHINES_MAX).map((report) => (
               <Report key={report.machine} unit={unit} report={report} />
             ))}
