@@ -12,6 +12,7 @@ import type { main } from "./main.js";
 /**
  * By Node's major version, because V8 complains about a flag that it lacks. --optimize-for-size, --no-opt and
  * --no-sparkplug are not set: each saves at most a few MB, and slows the store's writes by between 6% and 160%.
+ * Higher thresholds for optimization save 5% of a deployment's CPU time, but slow the first 100,000 writes more.
  *
  * Each flag must be safe to change in a running process. Those for parallel collection, for example, are not.
  */
@@ -19,9 +20,6 @@ const V8_FLAGS: Readonly<Record<number, readonly string[]>> = {
   26: [
     // After each burst of work, V8 would collect the whole heap twice. Only the first frees memory.
     "--memory-reducer-gc-count=1",
-    // Most of a daemon's code runs too rarely to repay optimization. The defaults are 400 and 3,000.
-    "--invocation-count-for-maglev=4000",
-    "--invocation-count-for-turbofan=20000",
     // Frees the bytecode of functions that did not run for two full collections. An idle daemon takes
     // long to reach the default of six.
     "--bytecode-old-age=2",
