@@ -1,11 +1,8 @@
 // What bin/flotillad.js runs: it loads the daemon from its bundle, and tunes V8.
-import { statSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
-import { crc32 } from "node:zlib";
-import { loadBundle } from "@flotilla/internal/code-cache";
 import { outdatedNodeError } from "@flotilla/internal/node-version";
+import { loadOwnBundle } from "../own-bundle.js";
 import type { Environment } from "./arguments.js";
 import type { main } from "./main.js";
 
@@ -35,12 +32,7 @@ export async function launch(argv: readonly string[], environment: Environment):
   }
 
   const filename = join(import.meta.dirname, "bundle.cjs");
-  const bundle = loadBundle<{ main: typeof main }>({
-    filename,
-    require: createRequire(filename),
-    cacheFile: cacheFileIn(import.meta.dirname),
-    checksum: crc32,
-  });
+  const bundle = loadOwnBundle<{ main: typeof main }>(filename, "flotillad");
 
   function onStarted(): void {
     bundle.saveCache();
@@ -50,13 +42,4 @@ export async function launch(argv: readonly string[], environment: Environment):
     }
   }
   return await bundle.exports.main(argv, environment, onStarted);
-}
-
-/**
- * The cache is beside the bundle, so it is removed with the installation or the update slot. Returns
- * nothing if the directory is another user's, who could then not delete it.
- */
-function cacheFileIn(directory: string): string | undefined {
-  const isOwn = statSync(directory).uid === process.getuid?.();
-  return isOwn ? join(directory, ".code-cache/flotillad") : undefined;
 }
