@@ -38,6 +38,8 @@ export const CAPABILITIES = {
   freezer: "nothing",
   /** As the leader, polls and deploys the repositories that projects follow. */
   git: "records",
+  /** Probes hosts for the store's leader. As the leader, it makes fenced units wait for a down machine's lease. */
+  "host-probes": "nothing",
   /** Accepts ImageVolume= in [Container]. */
   "image-volume-key": "units",
   /** Can run Caddy. */

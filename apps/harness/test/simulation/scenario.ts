@@ -23,6 +23,17 @@ export type Step =
   | { type: "reboot"; machine: string; seconds: number; withinSeconds?: number }
   | { type: "power-off"; machine: string }
   | { type: "power-on" }
+  /**
+   * Machines lose power, the network or only the store's answers (`stall`), and then return. `moves` has the
+   * earliest and the latest second at which each plain unit must start again. No other one may.
+   */
+  | {
+      type: "outage";
+      kind: "power" | "partition" | "stall";
+      machines: readonly string[];
+      seconds: number;
+      moves?: Readonly<Record<string, readonly number[]>>;
+    }
   | { type: "restart-leader" }
   | { type: "fill-disk"; machine: string; freeMiB: number }
   | { type: "free-disks" }

@@ -8,6 +8,7 @@ import { generate } from "./generate.js";
 import { generateFolders } from "./generate-folders.js";
 import { TIMER_SITUATIONS } from "./generate-timers.js";
 import { isKnown } from "./known-failures.js";
+import { OUTAGE_SITUATIONS } from "./outage-situations.js";
 import { POD_SITUATIONS } from "./pod-situations.js";
 import { hintsOf } from "./promises/hints.js";
 import { PROMISES } from "./promises/wording.js";
@@ -24,6 +25,7 @@ const SITUATIONS = {
   ...ANONYMOUS_SITUATIONS,
   ...CONSEQUENCE_SITUATIONS,
   ...FOLDER_SITUATIONS,
+  ...OUTAGE_SITUATIONS,
   ...POD_SITUATIONS,
   ...REFUSAL_SITUATIONS,
   ...RESUME_SITUATIONS,

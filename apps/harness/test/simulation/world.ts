@@ -7,6 +7,7 @@ import { Command } from "./command.js";
 import { damageRecords } from "./damage.js";
 import { FOLDER_NAME, type Folder, folderFiles } from "./folder.js";
 import { type Host, Kernel } from "./kernel/host.js";
+import { runOutage } from "./outage.js";
 import type { Product } from "./product.js";
 import { dockerfileOf, filesOf, type Project, type Release, tagOf } from "./project.js";
 import { hintsOf } from "./promises/hints.js";
@@ -288,6 +289,9 @@ export class World extends EventEmitter {
       case "power-on":
         for (const machine of machines.filter(({ isOn }) => !isOn)) await this.#powerOn([machine]);
         return;
+      case "outage":
+        this.#fault(`ask Cause a ${step.kind} outage of ${step.machines} for ${step.seconds} s`);
+        return runOutage(this, step);
       case "restart-leader": {
         const { leader } = this.cluster;
         if (!leader?.node || !this.isHealthy) return;

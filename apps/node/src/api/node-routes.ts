@@ -28,6 +28,7 @@ import { eventRoutes } from "./events/event-routes.js";
 import type { EventTimes } from "./events/event-times.js";
 import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
+import { hostProbeRoute } from "./host-probes.js";
 import { sendJson } from "./http-errors.js";
 import { machineRoutes } from "./machine-routes.js";
 import { lazyMetrics } from "./metrics/lazy-metrics.js";
@@ -167,6 +168,7 @@ export class NodeRoutes {
     reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });
     doctorRoutes(router, doctor);
     downMachineRoutes(router, { store, keys, view });
+    hostProbeRoute(router, view);
     runRoutes(router, { view, models, unplacedReason: (unit) => reader.info(unit)?.unplaced });
     rebalanceRoute(router, { store, keys, view, models, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });

@@ -1,4 +1,5 @@
 import type { Health, KnownFinding } from "@flotilla/client";
+import type { Capability } from "@flotilla/internal";
 import type { MachineUnits } from "../agent/machine-units.js";
 import { LastStateWriter } from "../agent/offline/last-state.js";
 import { offlineFindings } from "../agent/offline/offline-findings.js";
@@ -19,6 +20,7 @@ import type { MachineRecord } from "../state/records.js";
 import { hasAdaptiveTtl } from "../store/lease-ttl.js";
 import { TaskFailures } from "../task-failures.js";
 import { VERSION } from "../version.js";
+import { detectFailures } from "./detect-failures.js";
 import { capabilityUsers, FEATURES } from "./features.js";
 import { startDns } from "./listen-dns.js";
 import { type Core, type NodeOptions, openCore } from "./open-core.js";
@@ -31,6 +33,9 @@ export type { NodeOptions };
 
 /** Timeout of the store probe during shutdown, in milliseconds. */
 const SHUTDOWN_PROBE_MS = 1_000;
+
+/** The capabilities that belong to no feature. */
+const OF_CORE: readonly Capability[] = ["host-probes", "successors"];
 
 /**
  * Assembles a node: data directory, store, view of the cluster, runtime and supervisor, presence,
@@ -73,12 +78,13 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   // Describe the machine, and serve the cluster's names.
   const version = features.find((feature) => feature.version)?.version ?? VERSION;
   const ofFeatures = features.flatMap((feature) => feature.capabilities ?? []);
-  const capabilities = withConstantCapabilities([...ofFeatures, "successors"], context.member);
+  const capabilities = withConstantCapabilities([...ofFeatures, ...OF_CORE], context.member);
   const record = machineRecord(config, context.directory, api, capabilities, version);
   const containerHost = features.find((feature) => feature.containerHost)?.containerHost;
   const presence = createPresence(core, {
     ...record,
     dataVersion: MIGRATIONS.length,
+    minTtlSeconds: config["machine-ttl"],
     ...(containerHost && { containerHost }),
   });
   const dns = await startDns(config, store, closers);
@@ -99,6 +105,9 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   if (engine) leaveSteps.push({ what: "engine", close: () => engine.resign(), needsStore: true });
   leaveSteps.push(...units.closers);
   closers.push({ what: "saved state", close: () => lastState.close() });
+  const detector = detectFailures(context);
+  if (detector)
+    closers.push({ what: "failure detector", close: () => detector[Symbol.asyncDispose]() });
   const running: RunningParts = {
     api,
     router: routes.router,
@@ -154,6 +163,8 @@ function createPresence(
     log,
     follows: (signal) => nodeStore.follows(signal),
     isOnlyMember: () => nodeStore.member?.status().members.length === 1,
+    isMarkedDown: (revision) =>
+      view.revision >= revision && view.machines.get(record.id)?.value.bootId !== record.bootId,
     record: isWorker ? { ...record, worker: true } : record,
   });
   presence.onBeat(() => {

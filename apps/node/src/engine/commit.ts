@@ -1,7 +1,8 @@
 import type { Compare, KeyValue, RequestOp, TxnResult } from "@flotilla/kv";
 import type { RegistryKeys } from "../state/keys.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
-import { sameCreation, touchOp, unchanged } from "../state/writes/registry.js";
+import type { GuardedWrite } from "../state/writes/guarded-writes.js";
+import { deleteOp, sameCreation, touchOp, unchanged } from "../state/writes/registry.js";
 
 /** The parts of the daemon that {@link commit} uses. */
 export interface CommitContext {
@@ -39,4 +40,9 @@ export async function commit(
   });
   await view.reaches(result.revision);
   return result;
+}
+
+/** Returns the write that ends the term `leadership`. No plan or commit of that term succeeds after it. */
+export function endTerm(keys: RegistryKeys, leadership: number): GuardedWrite {
+  return { compare: [sameCreation(keys.engine, leadership)], success: [deleteOp(keys.engine)] };
 }

@@ -8,10 +8,11 @@ import type { RegistryKeys } from "../state/keys.js";
 import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { nested, outcomes, transactions } from "../state/writes/guarded-writes.js";
-import { deleteOp, putOp, sameCreation, touchOp, unchanged } from "../state/writes/registry.js";
+import { putOp, touchOp, unchanged } from "../state/writes/registry.js";
 import { REQUEST_BYTES } from "../store/node-store.js";
 import { txnOpsMax } from "../store/txn-limit.js";
 import { Attempts } from "./attempts.js";
+import { endTerm } from "./commit.js";
 import { type Decision, decisions } from "./placement/decisions.js";
 import type { PlacementWindow } from "./placement/placement-window.js";
 
@@ -129,13 +130,7 @@ export class Engine implements AsyncDisposable {
     const { store, keys, view } = this.#options;
     const held = this.leading ? view.engine : undefined;
     if (held === undefined) return;
-    await store.txn(
-      {
-        compare: [sameCreation(keys.engine, held.createRevision)],
-        success: [deleteOp(keys.engine)],
-      },
-      { signal: AbortSignal.timeout(2_000) },
-    );
+    await store.txn(endTerm(keys, held.createRevision), { signal: AbortSignal.timeout(2_000) });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

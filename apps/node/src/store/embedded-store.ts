@@ -83,6 +83,7 @@ export async function openEmbeddedStore(
       };
     },
     follows: (signal) => disk.follows(signal),
+    leaseSilentMs: (lease) => member.leaseSilentMs(lease),
     whySilent: () => whySilent(member, first.advertisePeerUrls ?? member.peerUrls),
     failed: Promise.race([member.failed, member.removed.then(refuseRemoved)]),
     close: () => member.stop(),

@@ -23,6 +23,23 @@ const CALM_MS_MIN = 60_000;
 /** A late renewal within this many milliseconds of a shrink brings the former TTL back. */
 const RELAPSE_MS = 120_000;
 
+/** A lease that has grown is renewed at least this many times in each TTL. */
+export const BEATS_PER_TTL = 4;
+
+/**
+ * Returns the longest time between a machine's heartbeats, in milliseconds. It follows the cluster's size
+ * and not the present TTL, so that a missing heartbeat is noticed as soon after an overload as before it.
+ */
+export function heartbeatMsMax(minSeconds: number, machines: number): number {
+  const seconds = Math.max(minSeconds, 2 * STEP_SECONDS, secondsForSize(machines));
+  return (seconds * 1_000) / BEATS_PER_TTL;
+}
+
+function secondsForSize(machines: number): number {
+  const doublings = SIZES.filter((size) => machines > size).length;
+  return STEP_SECONDS * 2 ** doublings;
+}
+
 /** Returns the delay in milliseconds above which a renewal makes a lease with this TTL grow. */
 export function toleratedDelayMs(ttlSeconds: number): number {
   return (ttlSeconds * 1_000) / TTL_PER_DELAY;
@@ -54,8 +71,7 @@ export class LeaseTtl {
 
   /** Notes the number of machines in the cluster. */
   noteSize(machines: number): void {
-    const doublings = SIZES.filter((size) => machines > size).length;
-    const seconds = this.#roundUp(STEP_SECONDS * 2 ** doublings);
+    const seconds = this.#roundUp(secondsForSize(machines));
     if (seconds < this.#sizeSeconds) this.require(this.#sizeSeconds);
     this.#sizeSeconds = seconds;
   }

@@ -30,6 +30,8 @@ export interface NodeStore {
    * succeed.
    */
   follows(signal: AbortSignal): Promise<void>;
+  /** Present if the store is embedded: see `StoreMember.leaseSilentMs`. */
+  readonly leaseSilentMs?: (lease: bigint) => number | undefined;
   /** Returns why the store does not answer, if known. */
   whySilent(): string | undefined;
   /** Rejects when the node cannot continue. */

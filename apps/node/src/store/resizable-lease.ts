@@ -18,6 +18,8 @@ export interface LeaseBackend {
   grant(ttlSeconds: number, signal: AbortSignal): Promise<Grant>;
   /** Resolves once the first lease has no keys, because they are attached to the second. */
   moveKeys(from: bigint, to: bigint, signal: AbortSignal): Promise<void>;
+  /** Makes writes find a lease under a new ID, which it returns. */
+  alias(lease: ResizableLease): bigint;
   /** Called when the lease with this ID is no longer used. */
   forget(id: bigint): void;
 }
@@ -28,9 +30,8 @@ export interface LeaseBackend {
  * its first key only when it outlasts all promises.
  */
 export class ResizableLease {
-  /** The ID for writes. It stays the same, and `ResizableLeases.store` translates it. */
-  readonly id: bigint;
   readonly #backend: LeaseBackend;
+  #id: bigint;
   readonly #writes = new Set<Promise<unknown>>();
   /** Receives all writes. */
   #current: Grant;
@@ -46,11 +47,22 @@ export class ResizableLease {
   #lapsedSeconds: number | undefined;
 
   constructor(backend: LeaseBackend, grant: Grant) {
-    this.id = grant.id;
+    this.#id = grant.id;
     this.#backend = backend;
     this.#current = grant;
     this.#validUntil = grant.expiresAt;
     this.#answeredAt = backend.now();
+  }
+
+  /** The ID for writes. A change of the TTL keeps it, and `ResizableLeases.store` translates it. */
+  get id(): bigint {
+    return this.#id;
+  }
+
+  /** Changes {@link id}, which tells its writers that keys may be missing. All keys and deadlines stay. */
+  rename(): void {
+    this.#backend.forget(this.#id);
+    this.#id = this.#backend.alias(this);
   }
 
   /** The time that a renewal gains. During a change, it is the shorter of the two TTLs. */

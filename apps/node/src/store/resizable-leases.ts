@@ -29,6 +29,8 @@ export class ResizableLeases {
   readonly #options: ResizableLeasesOptions;
   readonly #backend: LeaseBackend;
   readonly #leases = new Map<bigint | undefined, ResizableLease>();
+  /** Aliases are negative, so none is the ID of a lease that the store has chosen. */
+  #lastAlias = 0n;
 
   constructor(options: ResizableLeasesOptions) {
     const { store, now = () => performance.now() } = options;
@@ -43,6 +45,10 @@ export class ResizableLeases {
       now,
       grant: (ttlSeconds, signal) => this.#grant(ttlSeconds, signal),
       moveKeys: (from, to, signal) => this.#moveKeys(from, to, signal),
+      alias: (lease) => {
+        this.#leases.set(--this.#lastAlias, lease);
+        return this.#lastAlias;
+      },
       forget: (id) => this.#leases.delete(id),
     };
   }

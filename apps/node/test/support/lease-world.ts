@@ -82,6 +82,7 @@ export function connect() {
 export async function startMachine({ maxSeconds = 48 } = {}) {
   const { link, leases } = connect();
   Object.assign(link, { size: 3, machines: new Map(), loadPerCore: 0, registrations: 0 });
+  link.isMarkedDown = false;
   const facts = { name: "m", ip: "127.0.0.1", api: "", version: "", directoryId: "m", bootId: "m" };
   const presence = new MachinePresence({
     store: leases.store,
@@ -95,6 +96,7 @@ export async function startMachine({ maxSeconds = 48 } = {}) {
       machines: () => link.machines,
       loadPerCore: () => link.loadPerCore,
     },
+    isMarkedDown: () => link.isMarkedDown,
     log,
   });
   presence.onRegistered(() => link.registrations++);

@@ -1,7 +1,7 @@
 /** The meaning of each code that this release reports, by area. docs/reference/findings.md is generated from it. */
 export const FINDING_CODES = {
   Machines: {
-    "machine-down": "A machine has lost its lease.",
+    "machine-down": "A machine has lost its lease, or answers no probe.",
     "machine-unreachable": "A machine renews its lease, but its API does not answer.",
     "disk-full":
       "The data directory's disk has less than 10% free (an error at 2%), or an image did not fit.",

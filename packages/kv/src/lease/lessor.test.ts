@@ -48,6 +48,23 @@ describe("Lessor", () => {
     expect(lessor.expired()).toEqual([7n]);
   });
 
+  it("measures a holder's silence in real time, and only as the leader", () => {
+    lessor = new Lessor({ store: kv.store, now: () => now, minTtlSeconds: 2, maxStretch: 5 });
+    kv.grant(7n, 30);
+    expect(lessor.silentMs(7n)).toBeUndefined();
+
+    lessor.promote(kv.term);
+    lessor.noteDelay(500);
+    now += 500;
+    lessor.noteDelay(500);
+    now += 1_000;
+    expect(lessor.silentMs(7n)).toBe(1_500);
+    lessor.renew(7n);
+    now += 200;
+    expect(lessor.silentMs(7n)).toBe(200);
+    expect(lessor.silentMs(8n)).toBeUndefined();
+  });
+
   it("does not report a lease again while its revoke is pending, but retries a lost revoke", () => {
     lessor.promote(kv.term);
     kv.grant(7n, 3);

@@ -17,6 +17,8 @@ interface Clocked extends HeapItem {
   readonly ttl: number;
   /** Milliseconds on the lessor's clock. */
   expiry: number;
+  /** When the holder was last heard, on the clock that is not stretched. */
+  heardAt: number;
   /** Sequence number of the committed or pending checkpoint that shortens the TTL; 0 for none. */
   checkpoint: number;
 }
@@ -49,6 +51,7 @@ export class Lessor {
   /** Called on the leader after a lease was granted. */
   onGranted: ((ttlSeconds: number) => void) | undefined;
   readonly #store: LeaseSource;
+  readonly #now: () => number;
   readonly #time: StretchingClock;
   readonly #retryMs: number;
   readonly #leases = new Map<LeaseId, Clocked>();
@@ -62,6 +65,7 @@ export class Lessor {
 
   constructor(options: LessorOptions) {
     this.#store = options.store;
+    this.#now = options.now;
     this.#time = new StretchingClock(options.now, options.maxStretch ?? 1);
     this.#retryMs = options.retryMs ?? 3000;
     this.minTtlSeconds = options.minTtlSeconds;
@@ -116,7 +120,7 @@ export class Lessor {
     const lease = this.#leased(id);
     const now = this.#time.now();
     if (lease.expiry <= now) throw new KvError("lease-not-found");
-    extend(lease, now);
+    this.#extend(lease, now);
     this.renewals++;
     return lease.ttl;
   }
@@ -128,7 +132,16 @@ export class Lessor {
   postpone(id: LeaseId): void {
     const lease = this.#leases.get(id);
     const now = this.#time.now();
-    if (lease !== undefined && lease.expiry > now) extend(lease, now);
+    if (lease !== undefined && lease.expiry > now) this.#extend(lease, now);
+  }
+
+  /**
+   * Returns the milliseconds since a lease's last renewal arrived, or since this member's election if
+   * that is later. Returns undefined on a follower, and for an unknown lease.
+   */
+  silentMs(id: LeaseId): number | undefined {
+    const lease = this.#leases.get(id);
+    return lease && this.#now() - lease.heardAt;
   }
 
   /** Notes how many milliseconds a quorum took to confirm a renewal; see `maxStretch`. */
@@ -198,6 +211,11 @@ export class Lessor {
     return Math.max(0, (this.#heap.first?.time ?? Number.POSITIVE_INFINITY) - this.#time.now());
   }
 
+  #extend(lease: Clocked, now: number): void {
+    lease.expiry = now + lease.ttl * 1000;
+    lease.heardAt = this.#now();
+  }
+
   #leased(id: LeaseId): Clocked {
     if (!this.#leading) throw new KvError("not-leader");
     const lease = this.#leases.get(id);
@@ -240,12 +258,8 @@ export class Lessor {
   #clock(id: LeaseId, ttl: number, remaining: number): void {
     const expiry = this.#time.now() + (remaining > 0 ? remaining : ttl) * 1000;
     const checkpoint = remaining > 0 ? ++this.#checkpoints : 0;
-    const lease = { id, ttl, expiry, checkpoint, time: expiry, place: -1 };
+    const lease = { id, ttl, expiry, heardAt: this.#now(), checkpoint, time: expiry, place: -1 };
     this.#leases.set(id, lease);
     this.#heap.push(lease);
   }
-}
-
-function extend(lease: Clocked, now: number): void {
-  lease.expiry = now + lease.ttl * 1000;
 }

@@ -144,6 +144,10 @@ export class RunningMember implements StoreMember {
     return this.#parts.services.lease.timeToLive(id, options.keys ?? false, options);
   }
 
+  leaseSilentMs(id: bigint): number | undefined {
+    return this.#parts.backend.lessor.silentMs(id);
+  }
+
   async transferLeadership(id: bigint): Promise<void> {
     await this.#parts.services.maintenance.moveLeader(id);
   }

@@ -243,6 +243,11 @@ export interface StoreMember extends AsyncDisposable {
     readonly grantedTtl: number;
     readonly keys: readonly Uint8Array[];
   }>;
+  /**
+   * Returns the milliseconds since a lease was last renewed, or since this member's election if that is
+   * later. It sends no message, so only the leader knows: other members return undefined.
+   */
+  leaseSilentMs(id: bigint): number | undefined;
   /** Hands leadership to a voter, and resolves when it leads. Only the leader can. */
   transferLeadership(id: bigint): Promise<void>;
   /** Resolves when a leader is known. */

@@ -18,12 +18,14 @@ function connection(local, daemon: Process) {
   let arrivesAt = 0;
   const answer = (work: Promise<unknown>) =>
     new Promise((resolve) => {
-      const deliver = () => daemon.after(random.next() * 2, () => resolve(work));
+      const arrive = () => daemon.after(random.next() * 2, () => resolve(work));
+      const deliver = () => daemon.host.storeResumes?.then(arrive) ?? arrive();
       work.then(deliver, deliver);
     });
 
   /** A member proposes its callers' writes in their order. One that was sent outlives its sender. */
   async function call(name: string, args: unknown[]) {
+    if (daemon.host.storeResumes) await daemon.host.storeResumes;
     arrivesAt = Math.max(arrivesAt, clock.now + random.next() * 3);
     await clock.sleep(arrivesAt - clock.now);
     return local[name](...args);
@@ -46,6 +48,11 @@ function connection(local, daemon: Process) {
     ...Object.fromEntries(CALLS.map((name) => [name, (...args) => answer(call(name, args))])),
     watch: (...args) => ({ [Symbol.asyncIterator]: () => watch(...args) }),
   };
+}
+
+/** The first machine that has the store counts as its leader. */
+function leads({ host }: Process): boolean {
+  return host === host.kernel.hosts.find((one) => one.node && !one.storeResumes);
 }
 
 /** Replaces `store/open-store.ts`. `names` are the machines, which all count as members. */
@@ -77,6 +84,7 @@ export function storeEdge(member, daemon: Process, names: readonly string[]) {
       endpoints: [],
       members: names.map((name) => ({ name, clientUrls: [] })),
     }),
+    leaseSilentMs: (lease) => (leads(daemon) ? member.leaseSilentMs(lease) : undefined),
     follows: async () => {},
     whySilent: () => undefined,
     failed: new Promise(() => {}),

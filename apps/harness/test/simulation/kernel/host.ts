@@ -45,6 +45,10 @@ export class Host {
   /** The variables that its processes start with. */
   readonly environment: Record<string, string> = { PATH: "/usr/bin", HOME: "/root" };
   isOn = false;
+  /** No new connection reaches or leaves it. */
+  isPartitioned = false;
+  /** While this is set, the messages between its daemon and the store wait for it. */
+  storeResumes: Promise<void> | undefined;
   bootedAt = 0;
   /** How far its clock is ahead of the simulation's. */
   clockOffsetMs = 0;

@@ -99,11 +99,12 @@ function connect(owner: Process, options): Socket {
     : owner.host.kernel.hosts.find(({ address }) => address === options.host);
   const place = path ?? `${options.host}:${options.port}`;
   socket.connecting = true;
-  owner.after(target?.isOn ? 2 * LATENCY_MS : UNREACHABLE_MS, () => {
+  const isCut = target !== owner.host && (target?.isPartitioned || owner.host.isPartitioned);
+  owner.after(target?.isOn && !isCut ? 2 * LATENCY_MS : UNREACHABLE_MS, () => {
     if (socket.destroyed) return;
-    const listener = target?.listeners.get(path ?? Number(options.port));
+    const listener = isCut ? undefined : target?.listeners.get(path ?? Number(options.port));
     if (!listener?.owner.isAlive) {
-      socket.destroy(socketError(target?.isOn ? "ECONNREFUSED" : "EHOSTUNREACH", place));
+      socket.destroy(socketError(target?.isOn && !isCut ? "ECONNREFUSED" : "EHOSTUNREACH", place));
       return;
     }
     const accepted = new Socket(listener.owner);

@@ -46,10 +46,10 @@ export class Heartbeats {
     this.#running = this.#beat();
   }
 
-  /** Resolves once no heartbeat or change of the TTL is in progress. The lease stays. */
+  /** Resolves once no heartbeat, registration or change of the TTL is in progress. The lease stays. */
   async stop(): Promise<void> {
     this.#abort.abort();
-    await Promise.all([this.#running, this.#parts.sizing.resizing]);
+    await Promise.all([this.#running, this.#parts.sizing.resizing, this.#registration.returning]);
   }
 
   async #beat(): Promise<void> {
@@ -66,7 +66,7 @@ export class Heartbeats {
       const due = { at: dueAt, ttlSeconds: lease.ttlSeconds };
       const retry = new RetryDelay(RETRY_MS);
       while (!signal.aborted && !(await this.#tryBeat(due, signal))) {
-        await sleep(retry.next(lease.intervalMs / 2), signal);
+        await sleep(retry.next(lease.attemptMs), signal);
       }
     }
   }
@@ -88,7 +88,7 @@ export class Heartbeats {
         await this.#options.follows?.(attempt);
         const sent = performance.now();
         // Each further member that is tried gets the same work.
-        const patience = { attemptMs: lease.intervalMs / 2, timeoutMs };
+        const patience = { attemptMs: lease.attemptMs, timeoutMs };
         const ended = sizing.growIfLate(current, due, signal);
         await current.renew({ signal: attempt, ...(lease.hasGrown && patience) }).finally(ended);
         lease.noteContact(sent);
@@ -96,6 +96,7 @@ export class Heartbeats {
 
       // Writes are not awaited, so that they cannot delay the next heartbeat.
       sizing.measure(due);
+      this.#registration.startReturn(current, signal);
       sizing.startResize(current, signal);
       record.startPublish(lease, signal);
       return true;

@@ -70,7 +70,8 @@ export class LeaseSizing {
     const { adaptive } = this.#options;
     if (adaptive === undefined) return;
     this.ttl.noteDelay(performance.now() - due.at, due.ttlSeconds);
-    this.ttl.noteSize(adaptive.clusterSize());
+    this.#lease.clusterSize = adaptive.clusterSize();
+    this.ttl.noteSize(this.#lease.clusterSize);
     adaptive.leases.calm.noteMachines(adaptive.machines());
     adaptive.leases.calm.noteLoad(adaptive.loadPerCore());
   }

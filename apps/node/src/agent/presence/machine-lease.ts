@@ -1,3 +1,4 @@
+import { BEATS_PER_TTL, heartbeatMsMax } from "../../store/lease-ttl.js";
 import type { ResizableLease } from "../../store/resizable-lease.js";
 import type { OwnRecord } from "./own-record.js";
 
@@ -12,6 +13,8 @@ export class MachineLease {
   current: ResizableLease | undefined;
   /** The error of the last registration or heartbeat that failed. */
   problem: string | undefined;
+  /** The number of machines in the cluster, as last measured. */
+  clusterSize = 1;
   readonly #record: OwnRecord;
   readonly #configuredSeconds: number;
   readonly #beatListeners = new Set<() => void>();
@@ -38,11 +41,25 @@ export class MachineLease {
 
   /**
    * The time between heartbeats. Frequent ones leave more of a configured TTL for an election. A TTL
-   * that has grown saves work instead.
+   * that has grown with the cluster saves work instead.
    */
   get intervalMs(): number {
+    return Math.min(
+      this.#neededIntervalMs,
+      heartbeatMsMax(this.#configuredSeconds, this.clusterSize),
+    );
+  }
+
+  /** The longest time between two attempts at a heartbeat or a registration. It grows with the TTL. */
+  get attemptMs(): number {
+    return this.#neededIntervalMs / 2;
+  }
+
+  /** The time between heartbeats that is enough to keep the lease. */
+  get #neededIntervalMs(): number {
     const ttlMs = this.ttlSeconds * 1_000;
-    return this.hasGrown ? ttlMs / 4 : Math.min(ttlMs / 4, Math.max(1_000, ttlMs / 10));
+    const longestMs = ttlMs / BEATS_PER_TTL;
+    return this.hasGrown ? longestMs : Math.min(longestMs, Math.max(1_000, ttlMs / 10));
   }
 
   /** The time limit of a registration or a change of the TTL. */

@@ -1,6 +1,7 @@
 import { expect, it, vi } from "vitest";
 import {
   MACHINE,
+  member,
   pass,
   settle,
   startMachine,
@@ -56,6 +57,51 @@ it("returns with a lease that lasts, after a sudden overload", async () => {
   await pass(60);
   expect(presence.validMs).toBeGreaterThan(0);
   expect(link.registrations).toBe(registrations);
+});
+
+it("sends as many heartbeats after an overload as its cluster's size needs", async () => {
+  const { presence, link } = await startMachine();
+  link.size = 30;
+  for (const delayMs of [0, 2_000, 4_000]) {
+    link.delayMs = () => delayMs;
+    await pass(30);
+  }
+  link.delayMs = () => 0;
+  await pass(30);
+  expect(presence.ttlSeconds).toBe(48);
+
+  link.heartbeats = 0;
+  await pass(30);
+  expect(link.heartbeats).toBe(10);
+});
+
+it("registers again under the same lease if it was marked as down, even if an answer is lost", async () => {
+  const { presence, link, store } = await startMachine();
+  const { lease } = presence;
+  await settle(store.put("/fenced", "", { lease }));
+  await settle(member.local.delete(MACHINE));
+  await settle(presence.update({ name: "renamed" }, new AbortController().signal));
+  expect(await stored(MACHINE)).toBeNull();
+
+  link.isMarkedDown = true;
+  link.isLost = (call, direction) => call === "txn" && direction === "answer";
+  await pass(1);
+  expect(await stored(MACHINE)).not.toBeNull();
+  Object.assign(link, { isMarkedDown: false, isLost: () => false });
+  await pass(10);
+  expect(link.registrations).toBe(2);
+  expect(presence.lease).not.toBe(lease);
+
+  await settle(store.put("/later", "", { lease: presence.lease }));
+  for (const key of [MACHINE, "/fenced", "/later"]) expect((await stored(key)).lease).toBe(lease);
+});
+
+it("fails if a copy has taken its place while it was marked as down", async () => {
+  const { presence, link } = await startMachine();
+  const own = JSON.parse(Buffer.from((await stored(MACHINE)).value).toString());
+  await settle(member.local.put(MACHINE, JSON.stringify({ ...own, bootId: "copy" })));
+  link.isMarkedDown = true;
+  await expect(settle(presence.failed)).rejects.toMatchObject({ code: "duplicate-machine" });
 });
 
 it("keeps a fixed TTL", async () => {

@@ -4,6 +4,7 @@ import { backgroundTask } from "../../background-task.js";
 import { limited } from "../../limited.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type MachineRecord } from "../../state/records.js";
+import { isThere, putOp } from "../../state/writes/registry.js";
 
 /** The dependencies of {@link OwnRecord}. */
 export interface OwnRecordOptions {
@@ -41,13 +42,18 @@ export class OwnRecord {
     this.#published = record;
   }
 
-  /** Stores the record if it has changed. Does nothing without a lease. */
+  /**
+   * Stores the record if it has changed. Does nothing without a lease, or if the cluster has marked the
+   * machine as down: only a registration may undo that, because the machine's other keys are gone too.
+   */
   async publish(lease: bigint | undefined, signal: AbortSignal): Promise<void> {
     const record = this.#value;
     if (lease === undefined || record === this.#published) return;
     const { store, keys } = this.#options;
-    await store.put(keys.machine(record.id), encodeRecord("machine", record), { lease, signal });
-    this.#published = record;
+    const key = keys.machine(record.id);
+    const success = [putOp(key, encodeRecord("machine", record), lease)];
+    const { succeeded } = await store.txn({ compare: [isThere(key)], success }, { signal });
+    if (succeeded) this.#published = record;
   }
 
   /** Publishes in the background, one write at a time. A write gets one TTL. */

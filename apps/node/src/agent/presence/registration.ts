@@ -1,8 +1,9 @@
 import { messageOf, sleep } from "@flotilla/internal";
+import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
-import { decodeRecord, encodeRecord } from "../../state/records.js";
+import { decodeRecord, encodeRecord, type MachineRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
 import type { ResizableLease } from "../../store/resizable-lease.js";
 import { ResizableLeases } from "../../store/resizable-leases.js";
@@ -18,6 +19,8 @@ export interface RegistrationOptions extends OwnRecordOptions, LeaseSizingOption
    * of its own, so the record in this one is never that of a running original.
    */
   readonly isOnlyMember?: () => boolean;
+  /** Whether the view has reached this revision, and lacks this process's record. */
+  readonly isMarkedDown?: ((sinceRevision: number) => boolean) | undefined;
 }
 
 /** The state that a registration and the heartbeats share. */
@@ -39,6 +42,9 @@ export class Registration {
   #foundTtlSeconds = 0;
   /** The revision of this process's last registration. */
   #registeredAt = 0;
+  /** The machine was marked as down, and the listeners have not been called since. */
+  #mustReturn = false;
+  #returning: Promise<void> | undefined;
 
   constructor(options: RegistrationOptions, parts: PresenceParts) {
     this.#options = options;
@@ -73,7 +79,7 @@ export class Registration {
         if (isLeaseLost(error)) sizing.measure({ at: began, ttlSeconds: lease.ttlSeconds });
 
         log.warn({ reason: messageOf(error) }, "cannot register the machine; retrying");
-        await sleep(retry.next(lease.intervalMs / 2), signal);
+        await sleep(retry.next(lease.attemptMs), signal);
       }
     }
   }
@@ -81,6 +87,27 @@ export class Registration {
   /** Makes one attempt to register after the lease has expired. */
   registerAgain(signal: AbortSignal): Promise<void> {
     return this.#register(signal, "again");
+  }
+
+  /** The work of {@link startReturn} that is in progress. It never rejects. */
+  get returning(): Promise<void> | undefined {
+    return this.#returning;
+  }
+
+  /**
+   * Registers again in the background if probes have marked the machine as down while its lease lasted. It
+   * keeps that lease, which still holds the states of its fenced units.
+   */
+  startReturn(lease: ResizableLease, signal: AbortSignal): void {
+    const { isMarkedDown, log } = this.#options;
+    this.#mustReturn ||= isMarkedDown?.(this.#registeredAt) === true;
+    if (!this.#mustReturn || this.#returning !== undefined) return;
+    const attempt = this.#return(lease, limited(signal, this.#parts.lease.writeMs));
+    this.#returning = backgroundTask(log, "register the machine again")
+      .watch(attempt)
+      .finally(() => {
+        this.#returning = undefined;
+      });
   }
 
   /** Revokes the previous process's lease, if it had one. */
@@ -133,36 +160,66 @@ export class Registration {
     lease.current = granted;
     lease.noteContact(sent);
     log.info({ machine, ttlSeconds: granted.ttlSeconds }, "registered");
-    for (const listener of this.#listeners) listener(granted.id);
+    this.#announce(granted);
+  }
+
+  #announce(lease: ResizableLease): void {
+    this.#mustReturn = false;
+    for (const listener of this.#listeners) listener(lease.id);
+  }
+
+  async #return(held: ResizableLease, signal: AbortSignal): Promise<void> {
+    const { store, keys, log } = this.#options;
+    const { record, lease } = this.#parts;
+    const known = await store.get(keys.machine(record.value.id), { signal });
+    const other = known === null ? undefined : decodeRecord("machine", known.value);
+    if (other !== undefined && other.bootId !== record.value.bootId) {
+      // A copy has taken this machine's place. The next heartbeat refuses it, as after any loss of the lease.
+      held.abandon();
+      if (lease.current === held) lease.current = undefined;
+      return;
+    }
+
+    // The record exists if the answer to an earlier attempt was lost.
+    await this.#putRecord(record.value, held, known?.modRevision ?? 0, signal);
+    if (lease.current !== held) return;
+    held.rename();
+    log.warn("the cluster had marked this machine as down; registered again");
+    this.#announce(held);
   }
 
   /** Stores the record under a new lease, unless its key has changed since `modRevision`. */
   async #writeRecord(modRevision: number, signal: AbortSignal): Promise<ResizableLease> {
-    const { store, keys } = this.#options;
     const { record: own, sizing } = this.#parts;
     const ttlSeconds = sizing.ttl.choose(own.value.ttlSeconds ?? 0);
     const lease = await this.#leases.grant(ttlSeconds, signal);
-    const record = own.change({ ttlSeconds });
-    const key = keys.machine(record.id);
-
     try {
-      const compare = [unchanged(key, modRevision)];
-      const success = [putOp(key, encodeRecord("machine", record), lease.id)];
-      const result = await store.txn({ compare, success }, { signal });
-      if (!result.succeeded) {
-        await lease.revoke(signal);
-        throw new NodeError(
-          "failed",
-          `the record of machine ${record.id} was changed concurrently`,
-        );
-      }
-
-      own.notePublished(record);
-      this.#registeredAt = result.revision;
+      await this.#putRecord(own.change({ ttlSeconds }), lease, modRevision, signal);
       return lease;
     } catch (error) {
-      lease.abandon();
+      if (NodeError.is(error)) await lease.revoke(signal);
+      else lease.abandon();
       throw error;
     }
+  }
+
+  /** Rejects with a NodeError if the key has changed since `modRevision`. */
+  async #putRecord(
+    record: MachineRecord,
+    lease: ResizableLease,
+    modRevision: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, keys } = this.#options;
+    const key = keys.machine(record.id);
+    const compare = [unchanged(key, modRevision)];
+    const success = [putOp(key, encodeRecord("machine", record), lease.id)];
+    const result = await store.txn({ compare, success }, { signal });
+    if (!result.succeeded) {
+      throw new NodeError("failed", `the record of machine ${record.id} was changed concurrently`);
+    }
+
+    this.#parts.record.notePublished(record);
+    this.#registeredAt = result.revision;
   }
 }

@@ -3,11 +3,12 @@ import { sleep } from "@flotilla/internal";
 import type { Tie } from "@flotilla/scheduler";
 import type { Logger } from "pino";
 import type { ProbeResult } from "../../probe-machine.js";
-import { modelOf, needsQuorum } from "../../state/placement/ties.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import type { MachineRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 import { DELAY_MS_MAX, type FailoverDelay, failoverDelays } from "./failover-delays.js";
+import { awaitsLease, stopsWhenCutOff } from "./fenced-units.js";
 import { HeartbeatClock } from "./heartbeat-clock.js";
 
 /** The options of a {@link FailoverBrake}. */
@@ -75,14 +76,16 @@ export class FailoverBrake {
   tieOf(unit: string): Tie | undefined {
     const { view, models } = this.#options;
     const machine = view.schedule.get(unit)?.value.machine ?? "";
+    if (view.machines.has(machine)) return undefined;
+
+    // The scheduler appends ", which is down" to each reason.
+    if (awaitsLease(unit, machine, view, models)) {
+      return { machine, reason: `it waits for the lease of ${nameOfMachine(view, machine)}` };
+    }
     const loss = this.#losses.get(machine);
     if (loss === undefined || !this.#isAwaited(machine)) return undefined;
-    const own = modelOf(unit, view, models);
-    const pod = own?.container?.pod?.unit;
-    const model = pod === undefined ? own : modelOf(pod, view, models);
     // Such a unit has stopped already, so waiting would only prolong its outage.
-    if (model === undefined || needsQuorum(model) !== undefined) return undefined;
-    // The scheduler appends ", which is down".
+    if (stopsWhenCutOff(unit, view, models) !== false) return undefined;
     return { machine, reason: `its failover waits to rule out an overload of ${loss.record.name}` };
   }
 

@@ -42,6 +42,11 @@ export const DELAY_MS_MAX = 120_000;
 /** In a large cluster, a few concurrent failures are normal. */
 const MANY_SHARE = 0.05;
 
+/** Returns the number of silent machines from which a common cause is more probable than their failure. */
+export function manySilent(machines: number): number {
+  return Math.max(2, machines * MANY_SHARE);
+}
+
 /**
  * Decides which machines without a lease keep their units for now. Overload is more likely than a
  * failure if a daemon still answers, if many machines go silent within two TTLs, or if the leader has
@@ -50,7 +55,7 @@ const MANY_SHARE = 0.05;
 export function failoverDelays(situation: FailoverInput): Map<string, FailoverDelay> {
   const { now, losses, live, late, stalledAt = -Infinity } = situation;
   const total = live + losses.filter(({ hasReturned }) => !hasReturned).length;
-  const many = Math.max(2, total * MANY_SHARE);
+  const many = manySilent(total);
   const doubtful = losses
     .filter(({ probe }) => probe !== "refused")
     .sort((a, b) => a.at - b.at || (a.machine < b.machine ? -1 : 1));

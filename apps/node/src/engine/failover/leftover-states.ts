@@ -1,12 +1,11 @@
-import { modelOf, needsQuorum } from "../../state/placement/ties.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { type GuardedWrite, nested, transactions } from "../../state/writes/guarded-writes.js";
-import { deleteOp, unchanged } from "../../state/writes/registry.js";
+import { nested, transactions } from "../../state/writes/guarded-writes.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { type CommitContext, commit } from "../commit.js";
 import type { Controller } from "../engine.js";
+import { stateDeletions } from "./mark-down.js";
 
 /** The parts of the daemon that {@link LeftoverStates} uses. */
 export interface LeftoverStatesOptions extends CommitContext {
@@ -35,25 +34,13 @@ export class LeftoverStates implements Controller {
   async run(leadership: number): Promise<undefined> {
     const { store, silentMachines } = this.#options;
     const silent = silentMachines();
-    const writes = silent.flatMap((id) => (this.#cleared.has(id) ? [] : this.#deletions(id)));
+    const writes = silent.flatMap((id) =>
+      this.#cleared.has(id) ? [] : stateDeletions(this.#options, id),
+    );
     for (const part of transactions(writes, REQUEST_BYTES, txnOpsMax(store))) {
       const { succeeded } = await commit(this.#options, leadership, { success: nested(part) });
       if (!succeeded) return;
     }
     this.#cleared = new Set(silent);
-  }
-
-  #deletions(machine: string): GuardedWrite[] {
-    const { view, models, keys } = this.#options;
-    return [...view.states].flatMap(([unit, states]) => {
-      const state = states.get(machine);
-      const own = state && modelOf(unit, view, models);
-      const pod = own?.container?.pod?.unit;
-      const model = pod === undefined ? own : modelOf(pod, view, models);
-      if (state === undefined || model === undefined || needsQuorum(model) !== undefined) return [];
-      const key = keys.state(unit, machine);
-      const compare = [unchanged(key, state.modRevision), unchanged(keys.machine(machine), 0)];
-      return [{ compare, success: [deleteOp(key)] }];
-    });
   }
 }

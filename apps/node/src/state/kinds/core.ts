@@ -30,6 +30,11 @@ const schemas = {
     /** The present TTL of the machine's lease. Releases up to 0.5.0 do not record it. */
     ttlSeconds: v.exactOptional(v.number()),
     /**
+     * The configured TTL. After that long, probes may mark the machine as down although its lease lasts.
+     * Absent if it would not register again then, as in release 0.7.0.
+     */
+    minTtlSeconds: v.exactOptional(v.number()),
+    /**
      * Generated with the data directory. Distinguishes a restarted machine from a second one with
      * the same ID.
      */

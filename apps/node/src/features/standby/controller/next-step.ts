@@ -10,7 +10,7 @@ const FAILURES_MAX = 5;
 /** The facts that decide what happens to a group of standby volumes. */
 export interface GroupFacts {
   readonly primary: "up" | "draining" | "leaving" | "down";
-  /** The primary has a volume lease, so its units may be running. */
+  /** The primary has a volume lease, or its units' states still have the machine's. They may be running. */
   readonly isLeased: boolean;
   /** The primary's helper kills its units at the end of the lease. */
   readonly isFenced: boolean;

@@ -29,9 +29,11 @@ export function observe(
   const isAssigned = states.every(({ home }) => home.standby?.machine === assigned);
   const obstacleOn = (machine: string): string | undefined => obstacle(context, group, machine);
   const replica = withRealLoss(view, group, first, commonReplica(states), now);
+  // Probes can mark a machine as down before its lease ends. A promotion would lose writes, and start nothing.
+  const isLoaded = (unit: string): boolean => view.states.get(unit)?.has(group.primary) === true;
   return {
     primary: primaryOf(view, group.primary),
-    isLeased: first.isLeased,
+    isLeased: first.isLeased || group.units.some(isLoaded),
     isFenced: view.records.standbyReport.get(group.primary)?.value.unfenced !== true,
     mayBeBooting: group.units.some((unit) => planner.grace?.tieOf(unit) !== undefined),
     maxLossMs: Math.min(...states.map(({ home }) => home.standby?.maxLossMs ?? 0)),
