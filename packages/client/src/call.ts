@@ -31,6 +31,7 @@ const READS_WITH_BODY: ReadonlySet<Route> = new Set<Route>([
   "POST /flotilla/v1/own-paths/check",
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/projects/:name/check",
+  "POST /flotilla/v1/upload-writes",
 ]);
 
 /** Calls a route that returns JSON or nothing. A long read is repeated if its connection dies. */

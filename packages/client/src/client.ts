@@ -78,6 +78,8 @@ const REBALANCE_MS = 1_800_000;
 const CHANGE_MS = 300_000;
 /** The node waits for machines that do not answer. */
 const DOCTOR_MS = 20_000;
+/** The node waits up to 10 s for the history of each machine. */
+const HISTORY_MS = 20_000;
 
 /**
  * A client for a cluster's API. Every method rejects with {@link ClientError}. If the response to a
@@ -445,7 +447,8 @@ export class Client {
 
   /** Returns resource use over time, for up to 7 days. */
   history(query: HistoryQuery = {}, options?: CallOptions): Promise<History> {
-    return this.#call("GET /flotilla/v1/history", { ...options, query: { ...query } });
+    const input = { timeoutMs: HISTORY_MS, ...options, query: { ...query } };
+    return this.#call("GET /flotilla/v1/history", input);
   }
 
   /** Lists entries of the audit trail, oldest first. */

@@ -10,6 +10,9 @@ import type {
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
+/** The node waits up to 15 s for the log of each machine. */
+const LOGS_MS = 25_000;
+
 /** Calls for ingress. */
 export class IngressClient {
   readonly connection: Connection;
@@ -36,6 +39,7 @@ export class IngressClient {
   /** Reads the access logs of all machines. To follow them, repeat the call with the answer's cursor. */
   logs(query: IngressLogQuery = {}, options: CallOptions = {}): Promise<IngressLog> {
     return call(this.connection, "GET /flotilla/v1/ingress/logs", {
+      timeoutMs: LOGS_MS,
       ...options,
       query: { ...query },
     });

@@ -31,6 +31,8 @@ import { pathOf } from "./path.js";
 
 /** The machine that has the volume may be slow to respond. */
 const BACKUP_MS = 30_000;
+/** A machine has two minutes to hash the files that its containers have written. */
+const UPLOAD_WRITES_MS = 150_000;
 
 /** Calls for volumes, and for units that stay with their data. */
 export class VolumeClient {
@@ -102,7 +104,8 @@ export class VolumeClient {
 
   /** Lists the files that containers have written to their copies of uploads on a machine. */
   uploadWrites(body: PostUploadWrites, options: CallOptions = {}): Promise<UploadWrites[]> {
-    return call(this.#connection, "POST /flotilla/v1/upload-writes", { ...options, body });
+    const input = { ...options, body, timeoutMs: UPLOAD_WRITES_MS };
+    return call(this.#connection, "POST /flotilla/v1/upload-writes", input);
   }
 
   /** Rejects with `project-conflict` if a project would begin to write to another's own directory. */

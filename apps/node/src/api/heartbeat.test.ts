@@ -77,6 +77,23 @@ it.each([
 });
 
 it.each([
+  { read: "the writes to uploads", ms: 120_000, send: (api) => api.volumes.uploadWrites({}) },
+  { read: "the access log", ms: 15_000, send: (api) => api.ingress.logs({}) },
+  { read: "the history of usage", ms: 10_000, send: (api) => api.history({}) },
+])("waits for $read as long as the node waits for a machine", async ({ ms, send }) => {
+  const node = await slowNode();
+  const result = send(node.api);
+  await until(() => node.calls.length === 1);
+  for (let waitedMs = 0; waitedMs <= ms; waitedMs += HEARTBEAT_MS) {
+    vi.advanceTimersByTime(HEARTBEAT_MS);
+    // Only a long request gets heartbeats.
+    await (ms > SILENCE_MS ? node.untilHeartbeats(waitedMs / HEARTBEAT_MS + 1) : until(() => true));
+  }
+  node.calls[0]?.answer([]);
+  expect(await result).toEqual([]);
+});
+
+it.each([
   { request: "a check of images", send: (api) => api.deployments.checkImages("shop") },
   {
     request: "a deployment, with the same ID,",

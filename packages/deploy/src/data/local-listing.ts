@@ -1,13 +1,16 @@
 /** Lists the files of a local path, so that a later command can tell which of them were edited. */
-import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { lstat, readdir, readlink, stat } from "node:fs/promises";
+import { createHash, hash } from "node:crypto";
+import { createReadStream, lstatSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { readlink } from "node:fs/promises";
 import { join, posix } from "node:path";
+import { Pacer } from "@flotilla/image/internal/build-context";
 
 /** A directory with more files is listed as one entry, by their names and sizes. */
 export const FILES_MAX = 5_000;
 /** The smallest files are read, up to this total. The others are known by their size. */
 const READ_BYTES_MAX = 64 * 1024 * 1024;
+/** A file up to this size is read in one synchronous call, which costs a tenth of a stream. */
+const SMALL_BYTES = 256 * 1024;
 
 /** The name of the only entry of a directory that has too many files. */
 export const ALL_FILES = "*";
@@ -50,9 +53,12 @@ export function mayBeSame(first: Signature | undefined, second: Signature | unde
 
 /** Returns a file's SHA-256. Rejects if it cannot be read. */
 export async function sha256Of(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const piece of createReadStream(path)) hash.update(piece);
-  return hash.digest("hex");
+  const stats = statSync(path);
+  if (stats.isFile() && stats.size <= SMALL_BYTES) return hash("sha256", readFileSync(path));
+
+  const digest = createHash("sha256");
+  for await (const piece of createReadStream(path)) digest.update(piece);
+  return digest.digest("hex");
 }
 
 /**
@@ -66,11 +72,15 @@ export async function listLocalFiles(
 ): Promise<Listing> {
   const skipped = new Set(skip.map((path) => join(path)));
   const found: Found[] = [];
-  for await (const file of findFiles(source, name, skipped, true)) found.push(file);
+  const pacer = new Pacer(undefined);
+  for (const file of findFiles(source, name, skipped, true)) {
+    found.push(file);
+    await pacer.pause();
+  }
   if (found.length > FILES_MAX) {
-    const hash = createHash("sha256");
-    for (const file of found) hash.update(`${file.name}\0${file.size}\0`);
-    const signature = signatureOf(found.length, hash.digest("hex"));
+    const digest = createHash("sha256");
+    for (const file of found) digest.update(`${file.name}\0${file.size}\0`);
+    const signature = signatureOf(found.length, digest.digest("hex"));
     return new Map([[posix.join(name, ALL_FILES), { signature, mtimeMs: 0 }]]);
   }
 
@@ -82,17 +92,18 @@ export async function listLocalFiles(
     const sha256 = isRead ? await sha256Of(path).catch(() => undefined) : undefined;
     const signature = isLink ? signatureOfLink(await readlink(path)) : signatureOf(size, sha256);
     listing.set(name, { signature, mtimeMs });
+    await pacer.pause();
   }
   return listing;
 }
 
-async function* findFiles(
+function* findFiles(
   path: string,
   name: string,
   skip: ReadonlySet<string>,
   isRoot: boolean,
-): AsyncGenerator<Found> {
-  const stats = await (isRoot ? stat : lstat)(path).catch(() => undefined);
+): Generator<Found> {
+  const stats = ifReadable(() => (isRoot ? statSync(path) : lstatSync(path)));
   if (stats === undefined) return;
 
   const { size, mtimeMs } = stats;
@@ -100,10 +111,18 @@ async function* findFiles(
   if (isLink || stats.isFile()) yield { name, path, size, mtimeMs, isLink };
   if (!stats.isDirectory()) return;
 
-  const children = await readdir(path).catch(() => []);
+  const children = ifReadable(() => readdirSync(path)) ?? [];
   for (const child of children.sort()) {
     const inner = join(path, child);
     const isLeftOut = child === ".git" || child === ".DS_Store" || skip.has(inner);
     if (!isLeftOut) yield* findFiles(inner, posix.join(name, child), skip, false);
+  }
+}
+
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
   }
 }

@@ -1,5 +1,17 @@
 import { randomBytes } from "node:crypto";
-import { createReadStream, type Stats } from "node:fs";
+import {
+  chmodSync,
+  closeSync,
+  createReadStream,
+  lchownSync,
+  lstatSync,
+  lutimesSync,
+  openSync,
+  renameSync,
+  type Stats,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, posix, resolve } from "node:path";
 import { ImageError } from "../errors.js";
@@ -32,14 +44,12 @@ export interface UnpackPathOptions {
   readonly updates?: boolean;
 }
 
-/** The most that `FileHandle.writeFile` writes at once. */
+/** The size of the writes to a large file. */
 const WRITE_BYTES = 512 * 1024;
 
-const statIfExists = (path: ByteString): Promise<Stats | undefined> =>
-  fs.lstat(fsPath(path)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-    return undefined;
-  });
+// The calls for each entry are synchronous. Through the thread pool, small files cost five times as much.
+const statIfExists = (path: ByteString): Stats | undefined =>
+  lstatSync(fsPath(path), { throwIfNoEntry: false });
 
 /** Appends a relative path. Unlike `posix.join`, it keeps the two slashes that start a Windows share. */
 function below(top: ByteString, inner: ByteString): ByteString {
@@ -65,7 +75,7 @@ export async function unpackPath(
   const wantsDirectory = /\/\.?$/.test(withSlashes(destination));
   const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
   const top = toBytes(withSlashes(given ?? resolve(destination)));
-  const existing = await statIfExists(top);
+  const existing = statIfExists(top);
   if (existing?.isSymbolicLink()) {
     refuse(top, "it is a symbolic link; name its target, or end a directory's name with a slash");
   }
@@ -97,7 +107,7 @@ export async function unpackPath(
         files.add(to);
         continue;
       }
-      const old = await statIfExists(to);
+      const old = statIfExists(to);
       if (entry.type === "directory") {
         if (old && !old.isDirectory()) refuse(to, "it exists and is not a directory");
         if (!old) await fs.mkdir(fsPath(to), 0o700);
@@ -106,7 +116,7 @@ export async function unpackPath(
       else if (to === top && wantsDirectory) refuse(to, "no such directory");
       else if (entry.type === "hardlink") {
         const original = place(entry.linkTarget ?? "");
-        if (!files.has(original) || !(await statIfExists(original))?.isFile()) {
+        if (!files.has(original) || !statIfExists(original)?.isFile()) {
           refuse(to, "it is a link to a file outside the archive");
         }
         await replace(to, (partial) => fs.link(fsPath(original), fsPath(partial)));
@@ -123,8 +133,8 @@ export async function unpackPath(
   for (const [path, entry] of [...directories].reverse()) {
     if (entry === undefined) continue;
     // Only its owner may set the attributes of a directory, even if they stay the same.
-    const old = updates ? await statIfExists(path) : undefined;
-    if (!old || differs(old, entry, owners)) await setAttributes(path, entry, owners);
+    const old = updates ? statIfExists(path) : undefined;
+    if (!old || differs(old, entry, owners)) setAttributes(path, entry, owners);
   }
 }
 
@@ -157,11 +167,11 @@ async function update(
       // The archive's earlier bytes have been read, but the old file has the same.
       if (offset > 0) await fs.writeFile(file, createReadStream(fsPath(to), { end: offset - 1 }));
       await file.writeFile(piece);
-      await writeRest(file, reader, entry.size);
+      await writeRest(file.fd, reader, entry.size);
     } finally {
       await file.close();
     }
-    await setAttributes(partial, entry, owners);
+    setAttributes(partial, entry, owners);
   });
 }
 
@@ -185,8 +195,8 @@ async function firstDifference(
   }
 }
 
-/** Collects the pieces in one buffer, because each write is a round trip to the thread pool. */
-async function writeRest(file: fs.FileHandle, reader: TarReader, size: number): Promise<void> {
+/** Collects the pieces in one buffer, because a TLS connection delivers only 16 KiB at a time. */
+async function writeRest(fd: number, reader: TarReader, size: number): Promise<void> {
   const buffer = Buffer.allocUnsafe(Math.min(size, WRITE_BYTES));
   let filled = 0;
   for (let piece = await reader.read(); piece; piece = await reader.read()) {
@@ -195,11 +205,11 @@ async function writeRest(file: fs.FileHandle, reader: TarReader, size: number): 
       copied += length;
       filled += length;
       if (filled < buffer.length) continue;
-      await file.writeFile(buffer);
+      writeFileSync(fd, buffer);
       filled = 0;
     }
   }
-  if (filled > 0) await file.writeFile(buffer.subarray(0, filled));
+  if (filled > 0) writeFileSync(fd, buffer.subarray(0, filled));
 }
 
 async function replace(
@@ -209,9 +219,10 @@ async function replace(
   const partial = `${dirname(to)}/.flotilla-cp-${randomBytes(6).toString("hex")}`;
   try {
     await make(partial);
-    await fs.rename(fsPath(partial), fsPath(to));
+    renameSync(fsPath(partial), fsPath(to));
   } finally {
-    await fs.rm(fsPath(partial), { force: true });
+    // The rename of a hard link onto another name of its file leaves both.
+    if (statIfExists(partial)) unlinkSync(fsPath(partial));
   }
 }
 
@@ -223,21 +234,21 @@ async function create(
 ): Promise<void> {
   if (entry.type === "symlink") await fs.symlink(fsPath(entry.linkTarget ?? ""), fsPath(path));
   else {
-    const file = await fs.open(fsPath(path), "wx", 0o600);
+    const fd = openSync(fsPath(path), "wx", 0o600);
     try {
-      await writeRest(file, reader, entry.size);
+      await writeRest(fd, reader, entry.size);
     } finally {
-      await file.close();
+      closeSync(fd);
     }
   }
-  await setAttributes(path, entry, owners);
+  setAttributes(path, entry, owners);
 }
 
-async function setAttributes(path: ByteString, entry: TarHeader, owners: boolean): Promise<void> {
+function setAttributes(path: ByteString, entry: TarHeader, owners: boolean): void {
   const { type, uid, gid, mode, mtime } = entry;
-  if (owners) await fs.lchown(fsPath(path), uid, gid);
+  if (owners) lchownSync(fsPath(path), uid, gid);
   if (type !== "symlink") {
-    await fs.chmod(fsPath(path), owners || type === "directory" ? mode : mode & 0o777);
+    chmodSync(fsPath(path), owners || type === "directory" ? mode : mode & 0o777);
   }
-  await fs.lutimes(fsPath(path), new Date(), new Date(mtime * 1_000));
+  lutimesSync(fsPath(path), new Date(), new Date(mtime * 1_000));
 }

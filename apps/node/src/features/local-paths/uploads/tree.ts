@@ -9,6 +9,11 @@ import { TarReader } from "@flotilla/image/internal/build-context";
 /** The entry that a container mounts. Every name in a tree begins with it. */
 export const CONTENT = "content";
 
+/** The entries of a directory that are inspected together. Each wake of the thread costs more than a call. */
+const STAT_BATCH = 128;
+/** The size of the pieces in which an archive is decompressed. */
+const GUNZIP_BYTES = 128 * 1024;
+
 /** A file, directory or symbolic link. */
 export interface Entry {
   readonly type: string;
@@ -34,7 +39,9 @@ export function pathIn(directory: string, name: string): Buffer {
 
 /** Lists a gzipped tar archive. */
 export async function treeOfArchive(archive: Uint8Array): Promise<Tree> {
-  const reader = new TarReader(Readable.from([archive]).pipe(createGunzip()));
+  const reader = new TarReader(
+    Readable.from([archive]).pipe(createGunzip({ chunkSize: GUNZIP_BYTES })),
+  );
   const tree = new Map<string, Entry>();
   for (let header = await reader.next(); header; header = await reader.next()) {
     const { type, mode, uid, gid, linkTarget = "" } = header;
@@ -46,19 +53,33 @@ export async function treeOfArchive(archive: Uint8Array): Promise<Tree> {
   return tree;
 }
 
-/** Yields the entries at and below a name, each after its directory. It follows no link. */
-export async function* walk(
-  directory: string,
-  name: string = CONTENT,
-): AsyncGenerator<[name: string, stats: Stats]> {
-  const path = pathIn(directory, name);
-  const stats = await lstat(path).catch(ifAbsent);
-  if (stats === undefined) return;
-  yield [name, stats];
-  if (!stats.isDirectory()) return;
+/** Yields the entries at and below {@link CONTENT}, each after its directory. It follows no link. */
+export function walk(directory: string): AsyncGenerator<[name: string, stats: Stats]> {
+  return walkAll(directory, [CONTENT]);
+}
 
-  const children = (await readdir(path, "latin1").catch(ifAbsent)) ?? [];
-  for (const child of children.sort()) yield* walk(directory, `${name}/${child}`);
+async function* walkAll(
+  directory: string,
+  names: readonly string[],
+): AsyncGenerator<[name: string, stats: Stats]> {
+  for (let start = 0; start < names.length; start += STAT_BATCH) {
+    const batch = names.slice(start, start + STAT_BATCH);
+    const all = await Promise.all(
+      batch.map((name) => lstat(pathIn(directory, name)).catch(ifAbsent)),
+    );
+    for (const [index, name] of batch.entries()) {
+      const stats = all[index];
+      if (stats === undefined) continue;
+      yield [name, stats];
+      if (!stats.isDirectory()) continue;
+
+      const children = (await readdir(pathIn(directory, name), "latin1").catch(ifAbsent)) ?? [];
+      yield* walkAll(
+        directory,
+        children.sort().map((child) => `${name}/${child}`),
+      );
+    }
+  }
 }
 
 /** Reads an entry. Returns undefined if it is absent, or if a link or a file has replaced a directory above it. */
