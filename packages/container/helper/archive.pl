@@ -18,6 +18,8 @@ my $HEADER = 'a100 a8 a8 a8 a12 a12 a8 a1 a100 a8 x80 a155 x12';
 
 # The file that is being written. It gets its name only once it is complete.
 my $partial;
+# The part of the archive that is not written yet.
+my $pending = '';
 # The container's mount points: for each last name, the directories that have one with that name.
 my %mounted_in;
 $SIG{TERM} = sub { die "the copy was interrupted\n" };
@@ -81,7 +83,18 @@ sub padding { return -$_[0] % $BLOCK }
 
 # ---- packing ----------------------------------------------------------------------------------
 
-sub emit { write_all(\*STDOUT, $_[0], 'the archive') }
+# Small pieces share a write, because the daemon forwards each write by itself.
+sub emit {
+  my ($data) = @_;
+  flush() if length($pending) + length($data) > $CHUNK;
+  if (length $data < $CHUNK) { $pending .= $data }
+  else { write_all(\*STDOUT, $data, 'the archive') }
+}
+
+sub flush {
+  write_all(\*STDOUT, $pending, 'the archive');
+  $pending = '';
+}
 
 # The top entry has the path's last name, or `.` for the content of a directory.
 sub pack_path {
@@ -91,6 +104,7 @@ sub pack_path {
   lstat $source or die $! == $ENOENT ? "no such file or directory: $path\n" : "cannot read $path: $!\n";
   pack_entry($source, $name, {});
   emit("\0" x (2 * $BLOCK));
+  flush();
 }
 
 sub pack_entry {
