@@ -1,9 +1,4 @@
-import {
-  constants,
-  type NodeGCPerformanceDetail,
-  type PerformanceEntry,
-  PerformanceObserver,
-} from "node:perf_hooks";
+import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { loadMallocTrim } from "./malloc-trim.js";
@@ -30,7 +25,7 @@ export function releaseMemoryWhenIdle(): void {
 
 /** V8's memory reducer collects with this flag, once the program allocates little. */
 function isIdleCollection(entry: PerformanceEntry): boolean {
-  const { flags } = (entry as PerformanceEntry & { detail: NodeGCPerformanceDetail }).detail;
+  const { flags } = (entry as PerformanceEntry & { detail: { flags: number } }).detail;
   return (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
 }
 
