@@ -49,6 +49,8 @@ export function exposureOf(file: NamedFile): Exposure | undefined {
 export function deployedExposures(projects: ReadonlySet<string>, view: ClusterView): Exposure[] {
   if (projects.size === 0) return [];
   return [...view.units].flatMap(([name, { value }]) => {
+    // A unit's file names its project. Parsing those of other projects would cost each plan more than its own.
+    if (!projects.values().some((project) => value.content.includes(project))) return [];
     const { compose } = parseUnit(name, value.content);
     if (compose === undefined || !projects.has(compose.project)) return [];
     if (name.includes("@.") && instancesOf(name, view).length > 0) return [];
