@@ -16,7 +16,7 @@ export function MachineCard(props: {
   readonly machine: Machine;
   readonly units: readonly Unit[];
 }): VNode {
-  const { id, name, ip, condition, info, down, report, member } = props.machine;
+  const { id, name, ip, condition, isUp, info, down, report, member } = props.machine;
   const [units, more] = useFirst(props.units, CHIPS_MAX);
   return (
     <article class={`card machine ${condition.tone}`} aria-label={name}>
@@ -35,6 +35,7 @@ export function MachineCard(props: {
           {down.since !== undefined && <Ago time={down.since} />}.
         </p>
       )}
+      {info && !isUp && <p>These are the last states that it has reported.</p>}
       <DrainNote machine={props.machine} />
       {report && <MachineMeters report={report} />}
       <div class="chips">
