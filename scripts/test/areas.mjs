@@ -269,7 +269,8 @@ export const AREAS = {
     tests: [
       harnessTests("comparison applications"),
       harnessTests("applications/docker.reference.full.test.ts migrate/round-trip.cluster"),
-      harnessTests("compose/versus-docker/docker.reference.full.test.ts outputs/docker.reference"),
+      harnessTests("compose/versus-docker/docker.reference.full.test.ts"),
+      harnessTests("outputs/docker.reference.full.test.ts outputs/transcript"),
     ],
   },
   "the test tools": {
