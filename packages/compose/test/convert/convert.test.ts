@@ -282,7 +282,11 @@ describe("keys that are not converted", () => {
       web("logging: { driver: local }\nuser: '1000680000'\nipc: private"),
     );
     expect(notices).toMatchObject([
-      { kind: "ignored", key: "services.web.logging", message: expect.stringContaining("journal") },
+      {
+        kind: "ignored",
+        key: "services.web.logging",
+        message: expect.stringContaining("compose logs"),
+      },
       { kind: "warning", key: "services.web.user", location: { line: 5 } },
     ]);
   });

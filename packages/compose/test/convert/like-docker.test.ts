@@ -137,7 +137,7 @@ it.each([
 
 it("names the logging options that have no effect", async () => {
   expect(await noticesOf("logging: { options: { max-size: lots, tag: web } }")).toEqual([
-    expect.stringMatching(/^services.web.logging.options.tag: .*journal/),
+    expect.stringMatching(/^services.web.logging.options.tag: .*compose logs/),
     expect.stringMatching(/^services.web.logging.options.max-size: .*such as 10m/),
   ]);
 });
