@@ -97,6 +97,7 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
     );
     expect(await sh(`cat data/photo ${others}`)).toBe("one\ntwo\ntwo\none\n");
     expect(await sh("flotilla backup dump shop.bind.data")).toBe("rows\n");
+    expect(await sh('flotilla backup dump "$PWD/data"')).toBe("rows\n");
   });
 
   it("restores a project's path inside another project's mount, and nothing of that one", async () => {

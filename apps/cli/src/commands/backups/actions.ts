@@ -5,7 +5,7 @@ import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
-import { isPathInPlace, type Renamer, readRenamer } from "../../output/display-names.js";
+import { type Renamer, readRenamer } from "../../output/display-names.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
@@ -160,10 +160,7 @@ export async function dump(
     const hint = "redirect standard output, or pipe it into a command";
     throw new CliError("cannot write a dump to a terminal", { hint, exitCode: 2 });
   }
-  // `backup status` names a bind mount by its path.
-  const inPlace = volume.startsWith("/") ? (await api.volumes.list()).filter(isPathInPlace) : [];
-  const name = inPlace.find(({ path }) => path === volume)?.name ?? volume;
-  const response = await api.backups.dump(name, backup === undefined ? {} : { backup });
+  const response = await api.backups.dump(volume, backup === undefined ? {} : { backup });
   await print(response, `the dump of ${volume}`);
 }
 

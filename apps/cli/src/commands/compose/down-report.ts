@@ -108,10 +108,11 @@ function outcomeOf({ project, unconfirmed }: DownResult, { services }: DownReque
   return services ? `Removed ${removed}` : `Project ${project} is down`;
 }
 
-/** Returns the lines that name the kept copies of bind mounts and the command that deletes them. */
+/** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */
 function keptBindsText(kept: readonly string[]): string {
   if (kept.length === 0) return "";
   const command = `flotilla volume rm ${kept.join(" ")}`;
-  const text = "The server's copies of the bind mounts are kept. To delete them:";
+  const text =
+    "The current data of these bind mounts is only on the server, and is kept. To delete it:";
   return `${text}\n  ${command}\n`;
 }

@@ -78,7 +78,7 @@ function sharedDirectories(known: Known, map: DataMap): KnownFinding[] {
     const other = owners.find(({ project }) => project !== own?.project);
     if (own === undefined || other === undefined) return [];
     const what = `projects ${own.project} and ${other.project} both keep their data in ${own.path}`;
-    const hint = `if they are the same application, run flotilla compose -p ${other.project} down`;
+    const hint = "if they are the same application, take down the project that you no longer use";
     return [{ severity: "warning", code: "data-shared", where: name, what, hint }];
   });
 }
