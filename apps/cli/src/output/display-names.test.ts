@@ -11,7 +11,7 @@ const rename = renamerOf(
 );
 
 it.each([
-  ["froze shop-db@1.service, plain.service", "froze shop-db-1, plain.service"],
+  ["paused shop-db@1.service, plain.service", "paused shop-db-1, plain.service"],
   ["saved shop.bind.site.conf.", "saved /srv/shop/site.conf."],
   ["shop.bind.data/logs: waiting", "/srv/shop/data/logs: waiting"],
 ])("renames %j", (text, expected) => {

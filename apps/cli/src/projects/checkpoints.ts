@@ -13,7 +13,10 @@ const DAY_MS = 86_400_000;
 export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
   if (checkpoint === undefined) return "";
   const { revision, reason, data, omitted, pauseMs, keptMs, offers } = checkpoint;
-  const made = revision === undefined ? "Copy of the data" : `Checkpoint of revision ${revision}`;
+  const made =
+    revision === undefined
+      ? "Copy of the data"
+      : `Checkpoint of revision ${revision} (the data before this update)`;
   const rows = data.map((one) => [one.method, nameOf(one), `on ${one.machineName}${pauseOf(one)}`]);
   const drops = dropsCheckpoints.map((one) => [
     "delete",

@@ -45,7 +45,7 @@ back_up() {
   flotilla backup run >output 2>&1 || { cat output; return 1; }
   grep -v 'MiB read' output
   echo "@ $1 backup, seconds => $((SECONDS - start))"
-  echo "@ $1 backup, seconds frozen => $(sed -n 's/.*froze .* for \(.*\) s$/\1/p' output)"
+  echo "@ $1 backup, seconds frozen => $(sed -n 's/.*paused .* for \(.*\) s$/\1/p' output)"
   echo "@ $1 backup, MB read => $((($(read_bytes) - before) / 1000000))"
 }
 

@@ -86,9 +86,9 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
     );
     expect([backup.failures, deployment.failures]).toEqual([[], []]);
     expect(afterBackup).toEqual(before);
-    expect(backup.result).toMatch(/^froze p1-web-1, p1-web-2 for [\d.]+ s$/m);
+    expect(backup.result).toMatch(/^paused p1-web-1, p1-web-2 for [\d.]+ s$/m);
     expect(deployment.result.code).toBe(0);
-    expect(deployment.result.stdout).toMatch(/freezes web meanwhile\nEstimated pause: \d+ s\n/);
+    expect(deployment.result.stdout).toMatch(/pauses web meanwhile\nEstimated pause: \d+ s\n/);
     for (const undo of ["compose rollback --data --yes", `backup restore ${name}_uploads`]) {
       await inside("web", "rm /uploads/first");
       await project.ok(`flotilla ${undo}`);

@@ -82,7 +82,7 @@ it.runIf(canBackUp && hasServers)(
       console.log(
         `${label}: ${failures.length} of ${count} requests failed; the longest took ${longest} s`,
       );
-      console.log(result.match(/^(?:froze|Estimated|warning).*/gm)?.join("\n") ?? "");
+      console.log(result.match(/^(?:paused|Estimated|warning).*/gm)?.join("\n") ?? "");
     }
     const starts = async () =>
       (await project.ok("flotilla compose logs db 2>&1")).match(/ready to accept connections/g)

@@ -38,7 +38,7 @@ export async function expectNoOldCodeOnNewData(cluster: NetworkCluster): Promise
   expect(await starts()).toBe("11");
 
   const output = await failedUp(2);
-  expect(output).toMatch(/app +new version.*a newer image could write to the data in \/data/s);
+  expect(output).toMatch(/app +new version.*a newer image may have migrated the data in \/data/s);
   await project.ok(/to start the previous version .*, run (.*)/.exec(output)[1]);
   expect(await starts()).toBe("1121");
 

@@ -98,8 +98,8 @@ describe.runIf(canRunStandby && hasServers)(
       const upgrade = await project.run("flotilla compose up --checkpoint");
       console.log(upgrade.stdout + upgrade.stderr);
       expect(upgrade.code).toBe(1);
-      const [method, pause] = name === "plain" ? ["copy", "freezes"] : ["snapshot", "freezes"];
-      expect(upgrade.stdout).toMatch(new RegExp(`${method} +${name}_data +on n3; ${pause} db`));
+      const method = name === "plain" ? "copy" : "snapshot";
+      expect(upgrade.stdout).toMatch(new RegExp(`${method} +${name}_data +on n3; pauses db`));
       expect(upgrade.stdout.includes("Estimated pause")).toBe(name === "plain");
       expect(upgrade.stderr).toContain(`-p ${name} rollback --data 1`);
       await expect(query("SELECT title FROM posts")).rejects.toThrow(/does not exist/);

@@ -26,10 +26,10 @@ export function downtimeWarning(checkpoint: {
   return `warning: ${services.join(", ")} ${verb} not serve while the data is copied; ${advice}`;
 }
 
-/** Says how some data's writers pause, such as `freezes db meanwhile`. Undefined if it has none. */
+/** Says how some data's writers pause, such as `pauses db meanwhile`. Undefined if it has none. */
 export function describePause({ writers, pause, method }: PausedData): string | undefined {
   if (writers.length === 0) return undefined;
-  const verb = pause === "stop" ? "stops" : "freezes";
+  const verb = pause === "stop" ? "stops" : "pauses";
   const isBrief = method === "snapshot" && pause === "freeze";
   return `${verb} ${writers.join(", ")} ${isBrief ? "for a moment" : "meanwhile"}`;
 }

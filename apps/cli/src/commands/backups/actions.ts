@@ -111,11 +111,16 @@ export async function list(
     time: ({ time }) => longTime(time),
     cluster: ({ clusterId }) => printable(clusterId),
     state: ({ complete, ofCopy }) => (complete ? "complete" : "partial") + (ofCopy ? "-copy" : ""),
-    volumes: ({ items }) => String(items.filter(({ type }) => type !== "cluster").length),
+    "volumes-and-paths": dataCount,
+    volumes: dataCount,
     items: ({ items }) => printable(items.map(({ name }) => name).join(", ")),
   };
   const backups = await api.backups.list();
   await output.show(backups, (all) => rowsText(all, columns, fields.split(","), output));
+}
+
+function dataCount({ items }: BackupInfo): string {
+  return String(items.filter(({ type }) => type !== "cluster").length);
 }
 
 /** `flotilla backup restore`. */

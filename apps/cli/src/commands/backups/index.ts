@@ -62,7 +62,7 @@ export function addBackups(program: Command, context: ContextOf, environment: En
     actions.list(own, command.opts()),
   )
     .alias("list")
-    .option("--fields <names>", "comma-separated columns", "id,time,state,volumes")
+    .option("--fields <names>", "comma-separated columns", "id,time,state,volumes-and-paths")
     .option("--no-legend", "omit the heading")
     .addOption(formatOption());
   add(

@@ -81,7 +81,7 @@ export function planText(status: BackupStatus, rename: Renamer): string {
     "Keep a copy of the password elsewhere: nothing can be restored without it.",
     ...(items.some(({ lastBackupAt }) => lastBackupAt !== undefined)
       ? []
-      : ["flotilla backup run makes the first backup now."]),
+      : ["To make the first backup now, run: flotilla backup run"]),
   ];
   return `${settingsText(status)}\n${table([["DATA", "MACHINE", "SIZE", "BACKUP"], ...rows])}\n${notes.join("\n")}\n`;
 }

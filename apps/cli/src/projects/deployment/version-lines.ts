@@ -16,5 +16,5 @@ export function versionLines({ versions = [] }: DeploymentInfo): string[] {
     const word = WORDS[version].padEnd(WORDS.previous.length);
     return printable(`  ${service.padEnd(width)}  ${word}  ${facts.join(", ")}`);
   });
-  return ["The services now have:", ...lines];
+  return ["The services are left in this state:", ...lines];
 }

@@ -14,7 +14,7 @@ it("shows the writers that a checkpoint pauses, and warns if they do not serve",
     "Take a checkpoint, with a pause of about 42 s",
   ]);
   expect(choicesOf(planOf({}))).toEqual([
-    { key: "shop_db", label: "shop_db", detail: "freezes db meanwhile" },
+    { key: "shop_db", label: "shop_db", detail: "pauses db meanwhile" },
   ]);
   const warning = [expect.stringContaining("db does not serve")];
   expect(warningsOf(planOf({ pauseMs: 41_200 }))).toEqual(warning);

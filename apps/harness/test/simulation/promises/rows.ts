@@ -225,7 +225,7 @@ export function watchRows(world: World): void {
     const earliest = at - Math.max(...leaderOffsets);
     const latest = at - Math.min(...leaderOffsets);
     const taker = world.commands.findLast(({ output }) =>
-      output.includes(`Checkpoint of revision ${revision}:`),
+      output.includes(`Checkpoint of revision ${revision} (`),
     );
     for (const dataset of ofProject(command.project)) {
       const skips = (taker ?? command).output.split("\n").filter((line) => /^ +skip /.test(line));

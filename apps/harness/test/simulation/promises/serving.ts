@@ -66,7 +66,7 @@ export function watchServing(world: World): void {
 
   /** The command has said that the service's earlier image must not start on its data. */
   const keptNewVersion = (command: Command, service: string) =>
-    new RegExp(`^ +${service} +new version.*a newer image could write to the data`, "ms").test(
+    new RegExp(`^ +${service} +new version.*a newer image may have migrated the data`, "ms").test(
       command.output,
     );
 

@@ -219,7 +219,7 @@ export class Saver {
 
     if (frozen.length > 0) {
       const seconds = (capture.frozenMs / 1_000).toFixed(1);
-      void report({ type: "status", text: `froze ${frozen.join(", ")} for ${seconds} s` });
+      void report({ type: "status", text: `paused ${frozen.join(", ")} for ${seconds} s` });
     }
     if (stop) await awaitReturn(machine, stop, serving, this.#job);
     // Deployments need not wait for the uploads.

@@ -68,7 +68,7 @@ it("keeps a new image that may have migrated its data, and what that needs", asy
   const web = service("web", { version: 2, lines: DATA, needs: { cache: "started" } });
   const { undo, rollback } = await failAtomically(world, [web, ...at(2, "cache api"), broken(2)]);
   expect(undo.kept).toEqual([
-    { service: "web", reason: "a newer image could write to the data in /data" },
+    { service: "web", reason: "a newer image may have migrated the data in /data" },
     { service: "cache", reason: "web needs it" },
   ]);
   expect(rollback.phase).toBe("done");

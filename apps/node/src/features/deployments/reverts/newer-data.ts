@@ -107,7 +107,7 @@ export function findUnitsOnNewerData(change: Return, known: Known): Map<string, 
 
 /** Completes "it was not rolled back, because" for a result of {@link findNewerData}. */
 export function newerDataText(path: string): string {
-  return `a newer image could write to the data in ${path}`;
+  return `a newer image may have migrated the data in ${path}`;
 }
 
 function overlaps(a: Place, b: Place): boolean {
