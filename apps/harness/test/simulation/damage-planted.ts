@@ -131,4 +131,5 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   writtenUpload: { name: `spare/${MACHINE}` },
   backupRestores: { name: "latest" },
   restoreOutcome: { name: "1" },
+  markedDown: { name: GONE },
 };

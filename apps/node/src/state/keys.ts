@@ -11,6 +11,7 @@ import { BASE_KINDS, type KindTable, type Records } from "./records.js";
  * | `desired/NAME` | inactive, loaded or launched | API |
  * | `schedule/NAME` | machine and reason | engine |
  * | `machines/ID` | the machine's record, under its lease | agent |
+ * | `marked-down/ID` | that record, after probes have marked the machine as down | failure detector |
  * | `overrides/ID` | settings that override the machine's own record | API |
  * | `rollouts/NAME` | the newest rolling update of a template or unit | API, engine |
  * | `finished/NAME` | the launch of a batch unit that completed | agent |

@@ -79,23 +79,28 @@ export function connect() {
 }
 
 /** Registers a machine. Its `link` also has what the machine sees of the cluster and of its host. */
-export async function startMachine({ maxSeconds = 48 } = {}) {
+export async function startMachine({
+  maxSeconds = 48,
+  locationId = "here",
+  isAdaptive = true,
+} = {}) {
   const { link, leases } = connect();
   Object.assign(link, { size: 3, machines: new Map(), loadPerCore: 0, registrations: 0 });
   link.isMarkedDown = false;
   const facts = { name: "m", ip: "127.0.0.1", api: "", version: "", directoryId: "m", bootId: "m" };
+  const adaptive = {
+    maxSeconds,
+    leases,
+    clusterSize: () => link.size,
+    machines: () => link.machines,
+    loadPerCore: () => link.loadPerCore,
+  };
   const presence = new MachinePresence({
     store: leases.store,
     keys,
-    record: { id: "m", ...facts, metadata: {}, schedulable: true },
+    record: { id: "m", ...facts, locationId, metadata: {}, schedulable: true },
     ttlSeconds: 3,
-    adaptive: {
-      maxSeconds,
-      leases,
-      clusterSize: () => link.size,
-      machines: () => link.machines,
-      loadPerCore: () => link.loadPerCore,
-    },
+    adaptive: isAdaptive ? adaptive : undefined,
     isMarkedDown: () => link.isMarkedDown,
     log,
   });

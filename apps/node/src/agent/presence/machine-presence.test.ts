@@ -1,5 +1,6 @@
 import { expect, it, vi } from "vitest";
 import {
+  keys,
   MACHINE,
   member,
   pass,
@@ -8,9 +9,32 @@ import {
   stored,
   useVirtualStore,
 } from "../../../test/support/lease-world.js";
+import { markDown } from "../../engine/failover/mark-down.js";
+import { decodeRecord } from "../../state/records.js";
 import { putOp } from "../../state/writes/registry.js";
 
 useVirtualStore();
+
+const MARKED_DOWN = keys.of("markedDown", "m");
+
+/** Marks the machine as down, as the failure detector does. */
+async function markMachineDown() {
+  const found = await stored(MACHINE);
+  const machine = { ...found, value: decodeRecord("machine", found.value) };
+  const context = { store: member.local, keys, view: { states: new Map() } };
+  expect(await settle(markDown(context, machine, new AbortController().signal))).toBe(true);
+}
+
+/** Starts a machine with a long lease and a fenced unit, which is then partitioned and marked as down. */
+async function startPartitioned() {
+  const { presence, link, store } = await startMachine();
+  link.size = 30;
+  await pass(5);
+  await settle(store.put("/fenced", "", { lease: presence.lease }));
+  link.isLost = () => true;
+  await markMachineDown();
+  return presence;
+}
 
 it.each([
   [3, 3],
@@ -79,7 +103,7 @@ it("registers again under the same lease if it was marked as down, even if an an
   const { presence, link, store } = await startMachine();
   const { lease } = presence;
   await settle(store.put("/fenced", "", { lease }));
-  await settle(member.local.delete(MACHINE));
+  await markMachineDown();
   await settle(presence.update({ name: "renamed" }, new AbortController().signal));
   expect(await stored(MACHINE)).toBeNull();
 
@@ -94,6 +118,36 @@ it("registers again under the same lease if it was marked as down, even if an an
 
   await settle(store.put("/later", "", { lease: presence.lease }));
   for (const key of [MACHINE, "/fenced", "/later"]) expect((await stored(key)).lease).toBe(lease);
+  expect(await stored(MARKED_DOWN)).toBeNull();
+});
+
+it("lets a copy of a machine that was marked as down register only after that one's lease", async () => {
+  const original = await startPartitioned();
+  expect(original.validMs).toBeGreaterThan(0);
+
+  await startMachine({ locationId: "elsewhere" });
+  expect(original.validMs).toBe(0);
+  expect(await stored("/fenced")).toBeNull();
+});
+
+it("takes over the TTL and the lease of its previous process if that was marked as down", async () => {
+  const crashed = await startPartitioned();
+
+  const { presence } = await startMachine();
+  expect(crashed.validMs).toBeGreaterThan(0);
+  expect(presence.ttlSeconds).toBe(crashed.ttlSeconds);
+  await settle(presence.forgetPredecessor());
+  for (const key of ["/fenced", MARKED_DOWN]) expect(await stored(key)).toBeNull();
+});
+
+it("can still write with a fixed TTL if its record is missing", async () => {
+  const { presence, link, store } = await startMachine({ isAdaptive: false });
+  await settle(member.local.delete(MACHINE));
+  link.isMarkedDown = true;
+  await pass(2);
+
+  await settle(store.put("/later", "", { lease: presence.lease }));
+  expect(await stored("/later")).not.toBeNull();
 });
 
 it("fails if a copy has taken its place while it was marked as down", async () => {

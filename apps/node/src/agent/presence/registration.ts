@@ -1,13 +1,15 @@
 import { messageOf, sleep } from "@flotilla/internal";
+import type { RequestOp } from "@flotilla/kv";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
 import { decodeRecord, encodeRecord, type MachineRecord } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/writes/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import type { ResizableLease } from "../../store/resizable-lease.js";
 import { ResizableLeases } from "../../store/resizable-leases.js";
 import { isDuplicate, refuseDuplicate } from "./duplicate-machine.js";
+import { findRecord } from "./find-record.js";
 import type { LeaseSizing, LeaseSizingOptions } from "./lease-sizing.js";
 import { isLeaseLost, type MachineLease, RETRY_MS } from "./machine-lease.js";
 import type { OwnRecord, OwnRecordOptions } from "./own-record.js";
@@ -99,7 +101,10 @@ export class Registration {
    * keeps that lease, which still holds the states of its fenced units.
    */
   startReturn(lease: ResizableLease, signal: AbortSignal): void {
-    const { isMarkedDown, log } = this.#options;
+    const { adaptive, isMarkedDown, log } = this.#options;
+    // Probes never cut a fixed TTL short, and its writers could not use a renamed lease.
+    if (adaptive === undefined) return;
+
     this.#mustReturn ||= isMarkedDown?.(this.#registeredAt) === true;
     if (!this.#mustReturn || this.#returning !== undefined) return;
     const attempt = this.#return(lease, limited(signal, this.#parts.lease.writeMs));
@@ -127,9 +132,9 @@ export class Registration {
     const isFirst = which === "first";
     const attempt = limited(signal, lease.writeMs);
 
-    const known = await store.get(keys.machine(machine), { signal: attempt });
-    const other = known === null ? undefined : decodeRecord("machine", known.value);
-    if (known !== null && other !== undefined) {
+    const { known, isRegistered } = await findRecord(store, keys, machine, attempt);
+    const other = known && decodeRecord("machine", known.value);
+    if (known !== undefined && other !== undefined) {
       this.#foundTtlSeconds = Math.min(other.ttlSeconds ?? 0, adaptive?.maxSeconds ?? 0);
       refuseDuplicate(other, record.value, {
         isFirst,
@@ -144,16 +149,14 @@ export class Registration {
       // The view is still empty.
       const all = { prefix: true, countOnly: true, serializable: true, signal: attempt };
       const { count } = await store.range(keys.machine(""), all);
-      sizing.ttl.noteSize(count + Number(known === null));
+      sizing.ttl.noteSize(count + Number(!isRegistered));
     }
 
     const sent = performance.now();
     // The time limit grows with each granted TTL, so slow reads must leave time for the grant.
-    const granted = await this.#writeRecord(
-      known?.modRevision ?? 0,
-      limited(signal, lease.writeMs),
-    );
-    if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
+    const modRevision = isRegistered ? (known?.modRevision ?? 0) : 0;
+    const granted = await this.#writeRecord(modRevision, limited(signal, lease.writeMs));
+    if (known !== undefined && known.lease !== 0n) this.#predecessor = known.lease;
     // On the first time, this process has yet to adopt its units.
     if (!isFirst) await this.forgetPredecessor();
 
@@ -181,7 +184,8 @@ export class Registration {
     }
 
     // The record exists if the answer to an earlier attempt was lost.
-    await this.#putRecord(record.value, held, known?.modRevision ?? 0, signal);
+    const unmark = deleteOp(keys.of("markedDown", record.value.id));
+    await this.#putRecord(record.value, held, known?.modRevision ?? 0, signal, [unmark]);
     if (lease.current !== held) return;
     held.rename();
     log.warn("the cluster had marked this machine as down; registered again");
@@ -209,11 +213,12 @@ export class Registration {
     lease: ResizableLease,
     modRevision: number,
     signal: AbortSignal,
+    otherWrites: readonly RequestOp[] = [],
   ): Promise<void> {
     const { store, keys } = this.#options;
     const key = keys.machine(record.id);
     const compare = [unchanged(key, modRevision)];
-    const success = [putOp(key, encodeRecord("machine", record), lease.id)];
+    const success = [putOp(key, encodeRecord("machine", record), lease.id), ...otherWrites];
     const result = await store.txn({ compare, success }, { signal });
     if (!result.succeeded) {
       throw new NodeError("failed", `the record of machine ${record.id} was changed concurrently`);

@@ -105,6 +105,7 @@ it("deletes a dead machine's record and the states that need no fence, and leave
   }
   expect(deleted).toEqual(["web", "completed"]);
   expect(await stored(keys.engine)).toBeNull();
+  expect(await stored(keys.of("markedDown", "suspect"))).toMatchObject({ lease });
 });
 
 it("probes each machine once while all send heartbeats", async () => {

@@ -11,7 +11,7 @@ import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 import { heartbeatMsMax } from "../../store/lease-ttl.js";
 import { manySilent } from "./failover-delays.js";
-import { markDown } from "./mark-down.js";
+import { type LeasedMachine, markDown } from "./mark-down.js";
 
 /** The options of a {@link FailureDetector}. */
 export interface FailureDetectorOptions {
@@ -34,8 +34,7 @@ export interface FailureDetectorOptions {
 }
 
 /** A machine whose lease is longer than its configured TTL. */
-interface Watched extends Versioned<MachineRecord> {
-  readonly lease: bigint;
+interface Watched extends LeasedMachine {
   /** Its host has answered since it registered, so no firewall explains a silence. */
   readonly hasAnswered: boolean;
   /** Its present silence is left to its lease, without further probes. */

@@ -1,10 +1,10 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { MachineRecord } from "../../state/records.js";
+import { encodeRecord, type MachineRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 import { type GuardedWrite, nested, transactions } from "../../state/writes/guarded-writes.js";
-import { deleteOp, unchanged } from "../../state/writes/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { endTerm } from "../commit.js";
@@ -18,23 +18,29 @@ export interface MarkDownContext {
   readonly models: UnitModels;
 }
 
+/** A machine's record and the lease that it is attached to. */
+export interface LeasedMachine extends Versioned<MachineRecord> {
+  readonly lease: bigint;
+}
+
 /**
- * Deletes a machine's record before its lease expires, and then the states of the units that may move. The
- * lease itself stays, so every deadline that the machine has derived from it holds. Resolves to false if
- * the record has changed.
+ * Sets a machine's record aside before its lease expires, and then deletes the states of the units that may
+ * move. The lease itself stays, so every deadline that the machine has derived from it holds. Resolves to
+ * false if the record has changed.
  */
 export async function markDown(
   context: MarkDownContext,
-  { value: { id }, modRevision }: Versioned<MachineRecord>,
+  { value: record, modRevision, lease }: LeasedMachine,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { store, keys, view } = context;
+  const { id } = record;
   const key = keys.machine(id);
+  const setAside = putOp(keys.of("markedDown", id), encodeRecord("machine", record), lease);
   const resignation = view.engine?.value === id ? [endTerm(keys, view.engine.createRevision)] : [];
-  const { succeeded } = await store.txn(
-    { compare: [unchanged(key, modRevision)], success: [deleteOp(key), ...nested(resignation)] },
-    { signal },
-  );
+  const compare = [unchanged(key, modRevision)];
+  const success = [deleteOp(key), setAside, ...nested(resignation)];
+  const { succeeded } = await store.txn({ compare, success }, { signal });
   if (!succeeded) return false;
 
   for (const part of transactions(stateDeletions(context, id), REQUEST_BYTES, txnOpsMax(store))) {

@@ -131,6 +131,16 @@ export const CORE_KINDS = {
     writer: "machine",
     followers: machineFollowers,
   },
+  /**
+   * The record of a machine that probes have marked as down, for as long as its lease lasts. The lease must
+   * have only keys that the machine may write, or a worker could no longer renew it.
+   */
+  markedDown: {
+    folder: "marked-down",
+    schema: schemas.machine,
+    writer: "machine",
+    followers: "managers",
+  },
   override: {
     folder: "overrides",
     schema: schemas.override,
