@@ -184,6 +184,8 @@ route_listing() {
   is_for_this_docker || exec "$_real" "$@"
   find_view && run_on_view
   [ -w "$_docker_socket" ] || exec "$_real" "$@"
+  await_daemon
+  find_view && run_on_view
   "$_real" "$@" || exit
   refuse "flotillad does not answer, so the list lacks the projects that have moved" \
     "check that flotillad runs"
