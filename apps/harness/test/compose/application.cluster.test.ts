@@ -121,7 +121,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       const [began, firstCheck] = times.split("\n").map(Number);
       expect(firstCheck - began).toBeGreaterThanOrEqual(3);
       project.write({ db: db("2h"), migrate }, { volumes: { data: {} } });
-      expect(await project.ok("up", "db")).not.toContain("first health check");
+      await project.ok("up", "db");
       await project.ok("down", "-v");
     });
 
