@@ -161,7 +161,7 @@ function moveText(
         : `Switched volume ${volume} to ${machineName} without copying: it has the data that ${machineName} already had, if any\n`;
   return [
     ...volumes.map(lineOf),
-    ...units.map((unit) => `Unit ${unit} now belongs on ${machineName}\n`),
+    ...units.map((unit) => `${unit} now belongs on ${machineName}\n`),
   ].join("");
 }
 

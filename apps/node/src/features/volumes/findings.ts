@@ -62,7 +62,7 @@ function orphanFindings(volumes: readonly VolumeInfo[]): KnownFinding[] {
     }
 
     const isNewer = newerOrphan(volumes, name) === volume;
-    const what = `${machineName} has a ${isNewer ? "newer " : ""}copy that no unit uses`;
+    const what = `${machineName} has a ${isNewer ? "newer " : ""}copy that no container uses`;
     const use = anonymous
       ? ""
       : `; flotilla volume move ${name}@${id} ${machineName} uses it instead`;

@@ -322,7 +322,7 @@ function refuseInUse({ view }: VolumeContext, volume: VolumeInfo, force: boolean
     const isRunning = active === "active" || active === "reloading" || active === "deactivating";
     const mayStart = anonymous ? active !== undefined : isWanted || active !== undefined;
     if (isCompletedJob(runOf(view, unit)) || !(isRunning || (mayStart && !force))) continue;
-    const hint = `unload or destroy the unit first${isRunning ? "" : ", or use --force to let it start empty"}`;
+    const hint = `remove its container first${isRunning ? "" : ", or use --force to let it start empty"}`;
     throw conflict(`cannot remove volume ${name}: ${unit} uses it`, hint);
   }
 }
