@@ -1,9 +1,6 @@
 import type { Client, UnitInfo, VolumeInfo } from "@flotilla/client";
 import { withComposeNames } from "@flotilla/client/internal/status";
-import { projectOfBindVolume } from "@flotilla/internal/compose";
-
-/** The volume of a bind mount within a sentence. One in a path, or with the ID of a copy, must stay. */
-const BIND_VOLUME = /(?<![/\w.-])[\w-]+\.bind\.[\w.-]*\w(?![\w.-]*@)/g;
+import { BIND_VOLUMES_IN_TEXT, projectOfBindVolume } from "@flotilla/internal/compose";
 
 /** Replaces the names of Compose's units with their containers', and those of bind mounts' volumes with their paths. */
 export type Renamer = (text: string) => string;
@@ -19,7 +16,7 @@ export function renamerOf(units: readonly UnitInfo[], volumes: readonly VolumeIn
   const paths = new Map(volumes.filter(isPathInPlace).map(({ name, path }) => [name, path]));
   return (text) =>
     withComposeNames(text, (name) => unitsByName.get(name)).replaceAll(
-      BIND_VOLUME,
+      BIND_VOLUMES_IN_TEXT,
       (name) => paths.get(name) ?? name,
     );
 }

@@ -69,6 +69,9 @@ export function projectOfBindVolume(volume: string): string | undefined {
   return /^([^.]+)\.bind\./.exec(volume)?.[1];
 }
 
+/** Matches the volumes of local paths within a sentence, but not one in a path or with the ID of a copy. */
+export const BIND_VOLUMES_IN_TEXT: RegExp = /(?<![/\w.-])[\w-]+\.bind\.[\w.-]*\w(?![\w.-]*@)/g;
+
 /** Names the config file that records which local files the volume of a path has got. */
 export function copyRecordOf(volume: string): string {
   return `compose.${volume}`;
