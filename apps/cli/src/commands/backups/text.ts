@@ -56,12 +56,12 @@ function settingsText({ settings, items }: BackupStatus): string {
     ["Repository:", printable(repository)],
     ["Schedule:", when ? `${schedule} (${when})` : schedule],
     [
-      "Keep:",
+      "Backups kept:",
       Object.entries(keep)
         .map(([rule, count]) => (rule === "last" ? `the last ${count}` : `${count} ${rule}`))
         .join(", "),
     ],
-    ["Verify:", verifySchedule],
+    ["Check for damage:", verifySchedule],
     ...(exclude.length > 0 ? [["Exclude:", printable(exclude.join(", "))]] : []),
     ...(expiryPaused ? [["Expiry:", "PAUSED after a restore; see flotilla backup resume"]] : []),
   ]);
@@ -102,7 +102,7 @@ export function statusText(status: BackupStatus, now: number, rename: Renamer): 
   const lines = [
     ...methodLines(items),
     ...exposureLines(items),
-    `Last verified: ${since(verification.lastVerifiedAt)}`,
+    `Last check for damage: ${since(verification.lastVerifiedAt)}`,
     ...(verification.error ? [`The verification FAILED: ${printable(verification.error)}`] : []),
     ...running.map(
       (one) => `In progress: ${one.type}, begun ${since(one.startedAt)} by ${one.machineName}`,

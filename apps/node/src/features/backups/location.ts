@@ -44,4 +44,4 @@ export function hostOf(location: string): string | undefined {
 
 /** The fix for a repository that {@link isOnMachine}. */
 export const ELSEWHERE_HINT =
-  "run flotilla backup configure with an sftp: or s3: location on another machine";
+  "to store them elsewhere, run flotilla backup configure sftp:USER@HOST:/PATH";

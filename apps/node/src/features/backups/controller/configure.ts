@@ -122,7 +122,7 @@ export async function configure(
       for (const one of new Set(holders.length > 0 ? holders : machines)) {
         if (!isOnMachine(view, settings, one)) continue;
         const name = nameOfMachine(view, one);
-        const text = `the repository is on ${name} itself, so the backups of its data would be lost with it`;
+        const text = `the backups are stored on ${name} itself, so they would be lost with that machine`;
         await operation.report({ type: "warning", text: requested(text) });
       }
       await operation.commit([

@@ -164,7 +164,7 @@ function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectSta
   );
   const getsOtherVersion =
     incoming !== undefined && changedKeys(wanted, incoming, state).length > 0;
-  if (hasOtherVersion || getsOtherVersion) return ["the version that its containers run"];
+  if (hasOtherVersion || getsOtherVersion) return ["its containers run another version"];
 
   return wanted.recreate === "always" ? [FORCED] : [];
 }
