@@ -20,6 +20,9 @@ const NODE_FILES = new Map([
 /** Each chunk is a round trip to another thread, which takes long on a busy computer. */
 const CHUNK_BYTES = 2 ** 20;
 
+/** A tar archive ends with two empty blocks. */
+const TAR_END_BYTES = 1_024;
+
 /** The file beside the package in which the set-up notes the version of the release that it installs. */
 export const RELEASE_NOTE = "installed-release";
 
@@ -73,15 +76,16 @@ async function extractNode(archive: Buffer, library: string): Promise<void> {
   }
 }
 
-/** Leaves out the first stream's last chunk, which marks the end of an archive. */
+/** Leaves out the first stream's last bytes, which mark the end of an archive. */
 async function* joined(
   first: AsyncIterable<Uint8Array>,
   second: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  let held: Uint8Array | undefined;
+  let tail: Uint8Array = new Uint8Array();
   for await (const chunk of first) {
-    if (held !== undefined) yield held;
-    held = chunk;
+    const bytes = Buffer.concat([tail, chunk]);
+    yield bytes.subarray(0, -TAR_END_BYTES);
+    tail = bytes.subarray(-TAR_END_BYTES);
   }
   yield* second;
 }
