@@ -71,7 +71,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
     /** Drops what each release words or aligns differently: advice, and the rows of paths in place. */
     const essence = (text: string): string =>
       text
-        .replaceAll(/^ +(keep .* in place|mount ).*\n|^ +keep .*, in volume [^;\n]*\n|;.*/gm, "")
+        .replaceAll(/^ *(keep .* in place|mount ).*\n|^ +keep .*, in volume [^;\n]*\n|;.*/gm, "")
         .replaceAll(/ +/g, " ");
 
     const printed = await deployAll(released);
