@@ -13,6 +13,6 @@ it.each([
     `To undo this up, with its data${exception}: ${COMMAND}\n`,
   );
   expect(await checkpointUndoHint(context, { ...UP, phase: "failed" })).toBe(
-    `to return to the services and the data from before this up${exception}, run ${COMMAND}`,
+    `to return to the services and the data from before this up${exception} and discard later writes, run ${COMMAND}`,
   );
 });

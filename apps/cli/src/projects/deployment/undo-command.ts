@@ -104,7 +104,7 @@ export async function checkpointUndoHint(
   try {
     const plan = await api.deployments.plan(project, { action: "rollback", data: true, revision });
     const restored = `the services and the data from before this ${action}${await exceptionsText(api, plan)}`;
-    return `to return to ${restored}, run ${undoCommand(project, own)}`;
+    return `to return to ${restored} and discard later writes, run ${undoCommand(project, own)}`;
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     const history = `flotilla compose -p ${project} history`;
