@@ -5,7 +5,7 @@ import type { BindPlan } from "@flotilla/compose/convert";
 export interface PlannedBind extends BindPlan {
   /** Its volume is created, relocated, or linked to another path. */
   readonly isNew: boolean;
-  /** Its containers get the path of this computer, and that restricts no placement anew. */
+  /** Its containers get the path of this computer, which adds no restriction to their placement. */
   readonly isAsInDocker?: boolean;
   /** The cluster fills its volume from the project that this one is a copy of. */
   readonly isCopied?: boolean;

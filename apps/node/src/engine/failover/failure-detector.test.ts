@@ -52,7 +52,12 @@ async function startCluster(changes = {}, ids = ["leader", "a", "b", "suspect"])
   const view = new ClusterView({ store, keys });
   view.start();
   const detector = new FailureDetector({
-    ...{ store, keys, view, log, probe, probeThrough },
+    store,
+    keys,
+    view,
+    log,
+    probe,
+    probeThrough,
     models: new UnitModels(),
     machineId: "leader",
     leaseSilentMs: (lease) => member.leaseSilentMs(lease),
